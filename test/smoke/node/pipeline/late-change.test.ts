@@ -3,15 +3,14 @@ import { describe, it } from 'node:test'
 import { CursorNetwork } from '../../../helpers/core/cursor-network.ts'
 import { useVersions } from '../../../helpers/core/late-changes.ts'
 
-/** Starts some of four members, and takes their database down before the first round. */
+/** Starts some of four members, and takes their databases down before the first round. */
 async function startWithoutDatabase(indexes: readonly number[], quorum = 3) {
-  const network = new CursorNetwork({ quorum, tables: 'shared', settings: { pairs: ['ETH-USD'] } })
+  const network = new CursorNetwork({ quorum, tables: 'own', settings: { pairs: ['ETH-USD'] } })
   const adopt = useVersions(network)
-  const { database } = network.getMachine(0)
   network.start(...indexes)
   await network.runUntil(0, -5)
-  database.isUp = false
-  return { network, adopt, database }
+  for (const database of network.databases) database.isUp = false
+  return { network, adopt, database: network.getMachine(0).database }
 }
 
 const countSignatures = (network: CursorNetwork): number[] =>
@@ -40,11 +39,13 @@ describe('a node that learns of a change while its rows wait for the database', 
   })
 
   it('immediately saves the rows that have a lower quorum, and writes them after a crash', async () => {
-    const { network, adopt, database } = await startWithoutDatabase([0, 1, 2], 4)
+    const { network, adopt, database } = await startWithoutDatabase([0, 1, 2, 3], 4)
+    network.getMachine(3).sourceState.isDown = true
     await network.runUntil(0, 200)
+    assert.equal(network.listSignedProposers(0, 0).length, 3)
     adopt({ minimum: 3 })
     await network.runUntil(0, 201)
-    network.kill(0, 1, 2)
+    network.kill(0, 1, 2, 3)
     database.isUp = true
     network.start(0)
     await network.runUntil(0, 260)
