@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import { DatabaseFinality } from '../../../../simulation/database/database-finality.ts'
 import { getSimulatedKeys } from '../../../../simulation/scenario.ts'
 import { HOUR_MS } from '../../../../src/lib/time.ts'
+import type { GossipNode } from '../../../../src/node/pipeline/gossip-node.ts'
 import type { TableBackend } from '../../../../src/node/runtime/components.ts'
 import { encodeSyncRequest } from '../../../../src/p2p/sync/sync-messages.ts'
 import type { HistoryRange, UtcDayHash } from '../../../../src/protocol/history.ts'
@@ -50,6 +51,23 @@ describe('a round stays open', () => {
     await network.runUntil(0, 300)
     assert.equal(network.countRows(0, 0), 3)
     assert.ok(network.getCursor(0) <= 0)
+  })
+
+  it('while a node of the database that has no peers holds one of its rows only in memory', async () => {
+    const network = new CursorNetwork({ tables: 'shared', settings: ONE_PAIR })
+    const isolated = network.getMachine(3)
+    const row = { attestation: network.createRow(3, 0), lastSignedAtMs: 0 }
+    const write = () => new Promise<never>(() => undefined)
+    isolated.replaceBackends = ({ table }) => ({ table: { ...table, table: { ...table.table, write } } })
+    const nodes = Promise.withResolvers<GossipNode>()
+    isolated.waitForSettings = async (node) => nodes.resolve(node)
+    network.world.network.startOutage((...link) => link.includes(3))
+    network.start(0, 1, 2, 3)
+    await network.runUntil(0, 1)
+    const { writer } = await nodes.promise
+    writer.enqueue(row)
+    await network.runUntil(0, 60)
+    assert.deepEqual([network.countRows(0, 0), network.getCursor(0)], [3, 0])
   })
 
   it('on a node that saw a conflict in it before a restart', async () => {

@@ -99,6 +99,16 @@ describe('a signer whose clock is ahead signs nothing', () => {
   })
 })
 
+it("a signer doesn't mistake slow statuses for a clock that is ahead", async () => {
+  const network = new CursorNetwork({ settings: ONE_PAIR })
+  const { faults } = network.world.network
+  network.start(0, 1, 2)
+  await network.runUntil(0, -100)
+  faults.getGossipDelayUs = () => 20_000_000
+  await network.runUntil(1, 10)
+  assert.deepEqual(network.listSignedRounds(0), [-1, 0, 1])
+})
+
 describe('a restarted signer', () => {
   it('signs nothing until it knows that its settings are up to date', async () => {
     const network = new CursorNetwork({ nodes: 1, quorum: 1, settings: ONE_PAIR })
@@ -110,6 +120,16 @@ describe('a restarted signer', () => {
     settingsAreKnown.resolve()
     await network.runUntil(0, 20)
     assert.deepEqual(network.listSignedRounds(0), [0])
+  })
+
+  it('connects to the peers that can tell it whether its settings are up to date', async () => {
+    const network = new CursorNetwork({ settings: ONE_PAIR })
+    network.getMachine(0).replaceBackends = ({ network: { peers } }) => ({
+      ready: () => new Promise((resolve) => peers.syncStreams?.onPeer(() => resolve())),
+    })
+    network.start(0, 1, 2)
+    await network.runUntil(0, 60)
+    assert.equal(network.countRows(0, 0), 3)
   })
 
   it('publishes the proposal again that it could not deliver', async () => {
@@ -145,7 +165,8 @@ it("a signer requests the proposals that gossip hasn't delivered before it co-si
   await network.runUntil(0, -1)
   outlier.sourceState.priceFactor = 0.991
   network.world.network.faults.getGossipDelayUs = ({ from }) => (from === outlier.peerId ? 0 : Infinity)
-  await network.runUntil(0, 55)
+  // The next periodic sync would deliver them too, but may come too late.
+  await network.runUntil(0, 15)
   const proposers = network.listSignedProposers(0, 0)
   assert.ok(proposers.length > 1 && !proposers.includes(outlier.index))
 })
