@@ -37,6 +37,29 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
     assert.equal(await advice.getByRole('listitem').count(), 1)
   })
 
+  it("shows the round's whole time on a narrow screen", async (t) => {
+    const { page } = await openDashboard(t, { browser, world: new SampleNetwork({ nodes: 4, rounds: 3 }) })
+    for (const [width, time, mustFit] of [
+      [1_024, 'at 03:48:40', '.round-head *'],
+      [360, 'at 03:48:40', '.round-head *'],
+      // The title gives way to a date, and on the smallest screens.
+      [360, 'at 28 Dec, 23:58:40', '#round-time, #round-next'],
+      [320, 'at 03:48:40', '#round-time, #round-next'],
+    ] as const) {
+      await page.setViewportSize({ width, height: 740 })
+      // One script sets and measures the text, so that the page can't render in between.
+      const cut = await page.evaluate(`{
+        const texts = { 'round-name': 'Latest round', 'round-time': '${time}', 'round-next': 'Next round starting' }
+        for (const [id, text] of Object.entries(texts)) document.getElementById(id).textContent = text
+        const getRight = (element) => element.getBoundingClientRect().right
+        const isCut = (element) =>
+          element.scrollWidth > element.clientWidth || getRight(element) > getRight(element.parentElement) + 0.5
+        Array.from(document.querySelectorAll('${mustFit}')).filter(isCut).map(({ id }) => id)
+      }`)
+      assert.deepEqual(cut, [], `${time} at ${width} pixels`)
+    }
+  })
+
   it('shows live updates, and marks invalid rows', async (t) => {
     const script = moveClockEarlyIntoRound(t)
     const world = new SampleNetwork({ network: 'test-simulated', nodes: 4, rounds: 3 })
