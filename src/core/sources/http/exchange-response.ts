@@ -73,10 +73,14 @@ function createNotJsonError(body: string, { serverName, exchange }: ResponseCont
   return new SourceError('not-json', explanation)
 }
 
-/** Whether the response has a string or a number at the path of one of the pairs. It may still be an invalid price. */
+/** Whether the response has a number at the path of one of the pairs, possibly in a string. It may still be an invalid price. */
 function hasAnyPrice(json: unknown, { exchange, pairs }: ResponseContext): boolean {
   const values = pairs.map((pair) => getValueAt(json, fillPath(exchange.pricePath, pair, exchange)))
-  return values.some((value) => typeof value === 'string' || typeof value === 'number')
+  return values.some(isNumeric)
+}
+
+function isNumeric(value: unknown): boolean {
+  return typeof value === 'string' ? parseJsonNumberPrice(value) !== 'not-decimal' : typeof value === 'number'
 }
 
 /** Whether the response has the array or object that should contain the price. The price itself may still be missing. */
@@ -142,6 +146,8 @@ function extractPrice(
 
   const price = parseJsonNumberPrice(text, exchange)
   if (!isPriceParseError(price)) return price
+  // In an error response, `*` can select the message.
+  if (text === findErrorMessage(json)) return explainMissingPrice(json, pair, context)
 
   const isAdjusted = price !== 'not-decimal' && (exchange.exponent !== undefined || exchange.invert === true)
   const problem = isAdjusted
