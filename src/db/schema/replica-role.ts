@@ -27,8 +27,8 @@ export async function warnAboutReplicaRole(logger: Logger, client: Client, url: 
   warnOnce(
     logger,
     `session_replication_role is replica in ${describeDatabase(url)}, so no trigger runs: the views show disputed rows, and ` +
-      `nothing is notified. ${escapeUnprintable(describeRemedy(setting))}. Then run \`gossip-price verify\`, and if it reports ` +
-      'rows, see "Delete invalid rows" in docs/audit-database.md',
+      `nothing is notified. ${escapeUnprintable(describeRemedy(setting))}. Then restart the nodes, whose connections keep the ` +
+      'setting, and run `gossip-price verify`. If it reports rows, see "Delete invalid rows" in docs/audit-database.md',
   )
 }
 
