@@ -45,7 +45,7 @@ describe('the dialog "Use this price"', { skip: WITHOUT_BROWSER }, () => {
       await dialog.getByText('Copied').waitFor()
       assert.equal(
         await page.evaluate('navigator.clipboard.readText()'),
-        `curl '${page.url()}v1/prices/latest?pair=ETH-USD'`,
+        `curl --max-time 30 '${page.url()}v1/prices/latest?pair=ETH-USD'`,
       )
       assert.equal(await dialog.getByRole('link', { name: 'API reference' }).getAttribute('href'), 'docs')
     })

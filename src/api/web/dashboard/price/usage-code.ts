@@ -14,7 +14,7 @@ export interface UsageTarget {
 type TrustOptions = NonNullable<Network['client']>
 
 export function formatCurl({ nodeUrl, pair }: UsageTarget): string {
-  return `curl ${quoteForShell(`${nodeUrl}v1/prices/latest?pair=${encodeURIComponent(pair)}`)}`
+  return `curl --max-time 30 ${quoteForShell(`${nodeUrl}v1/prices/latest?pair=${encodeURIComponent(pair)}`)}`
 }
 
 export function formatSql({ network, pair }: UsageTarget): string {
@@ -23,7 +23,7 @@ export function formatSql({ network, pair }: UsageTarget): string {
 }
 
 export function formatNpmInstall({ nodeUrl }: UsageTarget): string {
-  return `curl -fO ${quoteForShell(`${nodeUrl}gossip-price.tgz`)}\nnpm install ./gossip-price.tgz`
+  return `curl --max-time 300 -fO ${quoteForShell(`${nodeUrl}gossip-price.tgz`)}\nnpm install ./gossip-price.tgz`
 }
 
 export function formatJavaScript({ nodeUrl, pair }: UsageTarget, trust: TrustOptions): string {
