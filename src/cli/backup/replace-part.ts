@@ -164,7 +164,7 @@ export function planSwap(
   ]
 }
 
-/** Moves those of the entries that exist. */
+/** Plans a move for each of these entries that exists. */
 function planTransfer(names: readonly string[], fromDirectory: string, toDirectory: string): readonly Move[] {
   const present = new Set(readdirSync(fromDirectory))
   return names

@@ -60,7 +60,7 @@ export class TarTail {
  * Warns about data after the end of a tar.
  *
  * @param options.hasChecksums - whether checksums will show if files are missing
- * @throws {BackupError} if only the data could show that, and looks like the rest of the tar
+ * @throws {BackupError} if there are no checksums, and the data looks like the rest of a corrupt tar
  */
 export function checkOtherData(
   tail: TarTail,
