@@ -83,3 +83,13 @@ it('each page with a line for cron sets MAILTO, and says that cron needs a mail 
     assert.match(text, /mail server|\(operations\.md#alerts\)/, page)
   }
 })
+
+it('each line for cron hides the summary that its command prints after a success, so that only failures are mailed', () => {
+  const lines = listDocuments().flatMap((path) => readRepositoryFile(path).match(/^\S+ \S+ \* \* \* .*$/gm) ?? [])
+  const withSummary = lines.filter((line) => /gossip-price publish |docker\/backup\.sh/.test(line))
+  assert.notEqual(withSummary.length, 0)
+  assert.deepEqual(
+    withSummary.filter((line) => !line.endsWith(' > /dev/null')),
+    [],
+  )
+})
