@@ -132,6 +132,8 @@ describe('a line of .env', () => {
     'GP_DATABASEURL=postgres://ada:secret@db-$STAGE/prices\nSTAGE=test',
     'GP_DATADIR=$HOME/${SECRET}',
     'PGPASSWORD=$POSTGRES_PASSWORD',
+    'GP_PRIVATEKEY=$KEY',
+    'GP_DATABASEURL=postgres://$DBUSER:secret@db/prices',
   ]) {
     it(`that refers to a variable causes a warning that nodes don't expand it: ${JSON.stringify(line)}`, () => {
       const [warning = '', ...others] = read(line).warnings
