@@ -1,4 +1,3 @@
-import { isDeepStrictEqual } from 'node:util'
 import type { Announcement } from '../../src/agreements/days/day-agreement.ts'
 import { type DaysMessageContext, decodeDaysMessage } from '../../src/agreements/days/days-message-decoder.ts'
 import { type DaysMessage, encodeDaysMessage } from '../../src/agreements/days/days-message.ts'
@@ -19,7 +18,7 @@ import { createSettings } from '../../test/helpers/core/test-driver.ts'
 import { signDay } from '../../test/helpers/protocol/signed-days.ts'
 import { type TestSigner, alice, bob, carol, dave, round, testCurve } from '../../test/helpers/protocol/statements.ts'
 import { type Target, assertRule } from '../target.ts'
-import { assertSigned, catchRejection, describeLists, sign } from './json-messages.ts'
+import { assertRoundTrip, assertSigned, catchRejection, describeLists, sign } from './json-messages.ts'
 
 const NETWORK = 'test-network'
 const SIGNERS = [alice, bob, carol, dave]
@@ -86,7 +85,7 @@ export const daysMessage: Target = {
       checkRecords(message)
       checkClaims(message)
       const decodedAgain = await decodeDaysMessage(encode(message), context)
-      assertRule(isDeepStrictEqual(decodedAgain, message), 'the message survives a round trip')
+      assertRoundTrip(decodedAgain, message)
       const { complete, incomplete, announcements, endorsements, confirmations } = message
       return describeLists({ complete, incomplete, announcements, endorsements, confirmations })
     }

@@ -1,5 +1,6 @@
 // What the targets for the two agreements' messages have in common.
 
+import assert from 'node:assert'
 import { isInvalidData } from '../../src/lib/errors.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { type Hex, fromHex } from '../../src/protocol/hex.ts'
@@ -25,6 +26,11 @@ export async function catchRejection<Message>(decoding: Promise<Message>): Promi
     if (isPlainError || isInvalidUtf8 || isInvalidData(error)) return undefined
     throw error
   }
+}
+
+/** The comparison is loose, because a message can contain -0. That is encoded as 0, and has the same hash and meaning. */
+export function assertRoundTrip<Message>(decodedAgain: Message, message: Message): void {
+  assert.deepEqual(decodedAgain, message, 'violated rule: the message survives a round trip')
 }
 
 export function assertSigned(digest: Hex, signatures: Iterable<readonly [Address, Signature]>): void {

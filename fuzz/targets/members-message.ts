@@ -18,7 +18,7 @@ import { createApproval, firstVersion, nextVersion } from '../../test/helpers/ag
 import { UNLIMITED_BUDGET } from '../../test/helpers/core/unlimited-budget.ts'
 import { type TestSigner, alice, bob, carol, dave, testCurve } from '../../test/helpers/protocol/statements.ts'
 import { type Outcome, type Target, assertRule } from '../target.ts'
-import { assertSigned, catchRejection, describeLists, sign } from './json-messages.ts'
+import { assertRoundTrip, assertSigned, catchRejection, describeLists, sign } from './json-messages.ts'
 
 const MEMBERS = [alice, bob, carol]
 const FIRST = firstVersion(MEMBERS.map((member, index) => [member, `city ${index}`]))
@@ -73,7 +73,7 @@ async function decodeAs(receiver: MembersMessageContext, curve: Curve, input: Ui
   assertRule(isDeepStrictEqual(onlyVersions?.versions, message.versions), 'a sync gets the same versions')
   checkSignatures(message)
   const decodedAgain = await decodeMembersMessage(curve, encodeMembersMessage(message), receiver)
-  assertRule(isDeepStrictEqual(decodedAgain, message), 'the message survives a round trip')
+  assertRoundTrip(decodedAgain, message)
   const { versions, pending, requests } = message
   return describeLists({ versions, ...pending, certificates: pending.certificates ?? [], requests })
 }

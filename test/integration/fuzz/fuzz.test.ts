@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { fuzz } from '../../../fuzz/run.ts'
-import { type Target, encodeUtf8, assertRule } from '../../../fuzz/target.ts'
+import { type Target, assertRule, decodeUtf8, encodeUtf8 } from '../../../fuzz/target.ts'
 import { TARGETS } from '../../../fuzz/all-targets.ts'
+import { membersMessage } from '../../../fuzz/targets/members-message.ts'
 
 describe('decoders do not throw, violate a rule or exceed the time limit', () => {
   for (const target of TARGETS) {
@@ -12,6 +13,16 @@ describe('decoders do not throw, violate a rule or exceed the time limit', () =>
       assert.ok(outcomes.size > 1, 'all inputs had the same outcome')
     })
   }
+})
+
+describe('fuzzing raises no false alarm', () => {
+  it('for a negative zero in JSON, which a round trip turns into zero', async () => {
+    const decode = membersMessage.createDecoder()
+    for (const seed of membersMessage.seeds()) {
+      const input = encodeUtf8(decodeUtf8(seed).replaceAll('":0', '":-0'))
+      assert.equal(await decode(input), await decode(seed))
+    }
+  })
 })
 
 describe('fuzzing finds', () => {
