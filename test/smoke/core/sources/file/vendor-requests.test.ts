@@ -403,6 +403,23 @@ describe("a vendor's response", () => {
     assert.deepEqual(feed.proposed, ['ETH-USD'])
   })
 
+  it('is an ordinary failure if it is nested so deeply that reading it overflows the stack', async (t) => {
+    const nested = '['.repeat(50_000) + ']'.repeat(50_000)
+    for (const [status, body] of [
+      [200, `{"message":"NOTOK","result":${nested}}`],
+      [500, `{"message":"NOTOK","result":${nested}}`],
+      [200, `{"result":${nested}}`],
+      [200, `{"ETH":3000,"result":${nested}}`],
+      [200, `{"ETH":"3000","time":${nested}}`],
+    ] as const) {
+      const feed = await createFeed(t, { 'ETH-USD': ['first'] }, { fields: { timePath: 'time' } })
+      feed.respond('first', status, body)
+      const { failures } = await feed.source.fetch(['ETH-USD'], t.signal)
+      assert.equal(failures.length, 1)
+      assert.doesNotMatch(JSON.stringify(failures), /unexpectedly/)
+    }
+  })
+
   it('causes a warning at startup if two pairs would read the same number from it', async (t) => {
     const feed = await createFeed(t, { 'BTC-USD': ['first'], 'BTC-EUR': ['first'] })
     assert.match(feed.logger.at('warn').join(), /BTC-USD and BTC-EUR/)
