@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { DatabaseFinality } from '../../../../simulation/database/database-finality.ts'
 import { getSimulatedKeys } from '../../../../simulation/scenario.ts'
+import { createLocalSigner } from '../../../../src/core/keys/typed-data-signer.ts'
 import { HOUR_MS } from '../../../../src/lib/time.ts'
 import type { GossipNode } from '../../../../src/node/pipeline/gossip-node.ts'
 import type { TableBackend } from '../../../../src/node/runtime/components.ts'
@@ -9,6 +10,7 @@ import { encodeSyncRequest } from '../../../../src/p2p/sync/sync-messages.ts'
 import type { HistoryRange, UtcDayHash } from '../../../../src/protocol/history.ts'
 import { type SettingsByRound, createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createRowRules } from '../../../../src/protocol/row-validity.ts'
+import { ANYONE } from '../../../../src/protocol/signer-set.ts'
 import { CursorNetwork } from '../../../helpers/core/cursor-network.ts'
 import { createSettings } from '../../../helpers/core/test-driver.ts'
 import { round } from '../../../helpers/protocol/statements.ts'
@@ -158,6 +160,22 @@ describe('a round stays open', () => {
     await network.runUntil(0, 200)
     assert.deepEqual([network.countRows(3, 0), network.getCursor(3)], [3, 1])
   })
+
+  it('while the only peer of a node is a second process with its key', async () => {
+    const network = new CursorNetwork({ quorum: 2, intervalMs: 60_000, tables: 'own', settings: ONE_PAIR })
+    const key = createLocalSigner(network.world.curve, network.getMachine(0).key)
+    network.getMachine(3).replaceBackends = () => ({ key })
+    network.start(0, 3)
+    assert.equal(await network.runUntilFinal(0, 300), Infinity)
+  })
+})
+
+it('a round of an open network becomes final, although its nodes compare no history', async () => {
+  const settings = { ...ONE_PAIR, signers: ANYONE }
+  const network = new CursorNetwork({ nodes: 2, quorum: 2, intervalMs: 60_000, tables: 'own', settings })
+  network.start(0, 1)
+  assert.notEqual(await network.runUntilFinal(0, 300), Infinity)
+  assert.equal(network.countRows(0, 0), 2)
 })
 
 it('a signer whose machine and database are hours ahead closes no future round for a stranger', async () => {
@@ -188,4 +206,15 @@ it('a node counts a late row that changes a final price', async (t) => {
   const { mock } = t.mock.method(network.getMachine(0).process?.components.counters ?? assert.fail(), 'add')
   await network.runUntil(0, 240)
   assert.equal(mock.calls.filter(({ arguments: [name] }) => name === 'gp_final_price_changes_total').length, 1)
+})
+
+it('a node warns of a late row that gives a price to a round that was final without one', async () => {
+  const network = new CursorNetwork({ nodes: 1, quorum: 1, settings: ONE_PAIR })
+  network.start(0)
+  await network.runUntilFinal(0)
+  network.kill(0)
+  network.addWaitingRow(0, -5)
+  network.start(0)
+  await network.runUntil(0, 240)
+  assert.equal(network.trace.filter((line) => /warn .*price_finality/.test(line)).length, 1)
 })

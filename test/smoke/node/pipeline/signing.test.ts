@@ -122,6 +122,21 @@ describe('a restarted signer', () => {
     assert.deepEqual(network.listSignedRounds(0), [0])
   })
 
+  it("exits with an error if it can't read its signing history, instead of never proposing", async () => {
+    const network = new CursorNetwork({ nodes: 1, quorum: 1, settings: ONE_PAIR })
+    const machine = network.getMachine(0)
+    machine.replaceBackends = ({ signingHistory }) => {
+      let isReadable = true
+      const loadSince: typeof signingHistory.loadSince = (...query) => {
+        if (!isReadable) throw new Error('the disk is unreadable')
+        return signingHistory.loadSince(...query)
+      }
+      return { signingHistory: { ...signingHistory, loadSince }, ready: async () => void (isReadable = false) }
+    }
+    network.start(0)
+    await assert.rejects(network.runUntil(0), /fatal error/)
+  })
+
   it('connects to the peers that can tell it whether its settings are up to date', async () => {
     const network = new CursorNetwork({ settings: ONE_PAIR })
     network.getMachine(0).replaceBackends = ({ network: { peers } }) => ({
@@ -171,6 +186,24 @@ it("a signer requests the proposals that gossip hasn't delivered before it co-si
   assert.ok(proposers.length > 1 && !proposers.includes(outlier.index))
 })
 
+it('a signer refuses a late proposal if only the shared table shows that the round has a price', async () => {
+  const network = new CursorNetwork({ quorum: 2, tables: 'shared', settings: ONE_PAIR })
+  const { database } = network.getMachine(0)
+  network.start(0)
+  await network.runUntil(0, 1)
+  const { engine, clock } = network.getMachine(0).process ?? assert.fail()
+  for (const row of [network.createRow(1, 0), network.createRow(2, 0)]) {
+    const signatures = new Map([...row.signatures].filter(([signer]) => signer === row.statement.proposer))
+    engine?.handle({ kind: 'received', attestation: { ...row, signatures }, reemit: false }, clock.now())
+  }
+  database.insert([{ attestation: network.createRow(1, 0), lastSignedAtMs: 0 }], 1)
+  await network.runUntil(0, 70)
+  network.start(3)
+  await network.runUntil(0, 150)
+  assert.ok(network.listSignedProposers(3, 0).includes(3))
+  assert.equal(network.countRows(0, 0), 1)
+})
+
 it('of two single nodes with the same key and database, the later one stops, and saves the proof', async () => {
   const settings = { ...ONE_PAIR, signers: createSettings(getSimulatedKeys(1)).signers }
   const network = new CursorNetwork({ nodes: 2, quorum: 1, tables: 'shared', settings })
@@ -183,4 +216,21 @@ it('of two single nodes with the same key and database, the later one stops, and
   await network.runUntil(4, 10)
   assert.deepEqual([network.listSignedRounds(0), network.listSignedRounds(1)], [[-1, 0, 1, 2, 3, 4], [1]])
   assert.deepEqual(conflictRounds, [1])
+})
+
+describe('with short rounds, the later of two single nodes with the same key stops before its regular poll', () => {
+  for (const [writer, copyAheadMs] of Object.entries({ 'the original': -300, 'the copy': 300 })) {
+    it(`if ${writer} writes its rows first`, async () => {
+      const settings = { ...ONE_PAIR, quietPeriodMs: 2_000, signers: createSettings(getSimulatedKeys(1)).signers }
+      const network = new CursorNetwork({ nodes: 2, quorum: 1, intervalMs: 10_000, tables: 'shared', settings })
+      network.world.network.faults.isPartitioned = () => true
+      network.start(0)
+      await network.runUntil(2, 5)
+      network.getMachine(1).clock.jump(copyAheadMs)
+      startCopyOfFirstNode(network, 1)
+      await network.runUntil(12)
+      // It sits out round 5, and stops once the poll after its next row shows that the original is still signing.
+      assert.deepEqual(network.listSignedRounds(1), [4, 6])
+    })
+  }
 })

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { PendingRows, RELEASE_DELAY_MS, RETRY_MS, STORE_DELAY_MS } from '../../../../src/core/consensus/pending-rows.ts'
+import { MAX_LOST_ROWS_PER_QUERY, PendingRows, RELEASE_DELAY_MS, RETRY_MS, STORE_DELAY_MS } from '../../../../src/core/consensus/pending-rows.ts'
 import type { PriceRow } from '../../../../src/core/consensus/price-rows.ts'
 import { ANY_SIGNER_RULES } from '../../../../src/protocol/price-rules.ts'
+import type { StatementId } from '../../../../src/protocol/statement.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { PendingRowsInMemory } from '../../../helpers/core/pending-rows-in-memory.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
@@ -158,6 +159,19 @@ describe('a row with a write outcome', () => {
     store.findLost = () => [corrupt, second]
     const time = { network: 'test-network', fromMs: 0, untilMs: 1 }
     assert.deepEqual(keeper.findLost(time, new Set()).map(getRowId), [id])
+  })
+
+  it('is found as lost, even behind more invalid rows than one query returns', (t) => {
+    const { keeper, store } = createKeeper()
+    const invalidRows = Array.from({ length: MAX_LOST_ROWS_PER_QUERY }, (_, index) => {
+      const id = `0x${index.toString(16).padStart(64, '0')}` as StatementId
+      return { ...first, attestation: { ...first.attestation, id } }
+    })
+    store.write({ keep: [], release: [...invalidRows, second], reject: new Map() })
+    // An endless search would otherwise hang the whole batch.
+    t.mock.method(store, 'findLost').mock.mockImplementationOnce(() => assert.fail('too many queries'), 2)
+    const range = { network: second.attestation.statement.network, fromMs: 0, untilMs: Infinity }
+    assert.deepEqual(keeper.findLost(range, new Set()).map(getRowId), [getRowId(second)])
   })
 
   it('is kept with the reason and counted when it was rejected', async () => {

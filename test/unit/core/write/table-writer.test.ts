@@ -174,6 +174,7 @@ describe('the first unwritten round', () => {
   it('is 0 before the first poll and during an outage, when any row may be missing', async () => {
     const { writer, table, clock } = createTestWriter()
     writer.start()
+    writer.pollSoon()
     assert.equal(writer.getFirstUnwrittenRound(), 0)
     await clock.advance(1_000)
     table.failure = createUnreachableError()
