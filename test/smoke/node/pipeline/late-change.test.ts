@@ -27,7 +27,7 @@ describe('a node that learns of a change while its rows wait for the database', 
     assert.deepEqual(countSignatures(network), [3, 3, 3])
   })
 
-  it('writes a row that has lost its quorum once it has the higher one', async () => {
+  it('writes a row that has lost its quorum once it reaches the raised quorum', async () => {
     const { network, adopt, database } = await startWithoutDatabase([0, 1, 2])
     await network.runUntil(0, 35)
     adopt({ minimum: 4 })
@@ -38,7 +38,7 @@ describe('a node that learns of a change while its rows wait for the database', 
     assert.deepEqual(countSignatures(network), [4, 4, 4, 4])
   })
 
-  it('immediately saves the rows that have a lower quorum, and writes them after a crash', async () => {
+  it('immediately saves the rows that reach a lowered quorum, and writes them after a crash', async () => {
     const { network, adopt, database } = await startWithoutDatabase([0, 1, 2, 3], 4)
     network.getMachine(3).sourceState.isDown = true
     await network.runUntil(0, 200)

@@ -147,7 +147,7 @@ describe('a restarted signer', () => {
     assert.equal(network.countRows(0, 0), 3)
   })
 
-  it('publishes the proposal again that it could not deliver', async () => {
+  it('republishes a proposal that it could not deliver', async () => {
     const network = new CursorNetwork({ settings: ONE_PAIR })
     const { faults } = network.world.network
     network.start(0, 1, 2)

@@ -38,7 +38,7 @@ it('a node that stops saves the rows that its disk has refused so far', async ()
   assert.equal(machine.disk.image.outbox.size, 1)
 })
 
-it('a node writes a row again that the signed days have handed to it, if the database loses it', async () => {
+it('a node rewrites a lost row that it knows only from a signed day', async () => {
   const network = new CursorNetwork(SINGLE_NODE)
   const machine = network.getMachine(0)
   const row = { attestation: network.createRow(0, -200), lastSignedAtMs: 0 }

@@ -125,7 +125,7 @@ describe('an engine that learns of a change late', () => {
     assert.deepEqual(node.listPhaseChanges(), ['quorum', 'closed', 'collecting'])
   })
 
-  it('leaves a row alone that it has already written', async () => {
+  it('keeps a row that it has already written', async () => {
     const node = createOutdatedEngine()
     node.receive(alice, bob, carol)
     await node.wait()
@@ -134,7 +134,7 @@ describe('an engine that learns of a change late', () => {
     assert.equal(node.getPhase(), 'committed')
   })
 
-  it('saves and commits a statement that has a lower quorum', async () => {
+  it('saves and commits a statement that reaches a lowered quorum', async () => {
     const node = createOutdatedEngine(4)
     node.receive(alice, bob, carol)
     node.adopt({ minimum: 3 })

@@ -150,7 +150,7 @@ describe('rows that a database has lost', () => {
     }
   })
 
-  it('no longer count as stored, also if another node had written them', async () => {
+  it('no longer count as stored, even if another node had written them', async () => {
     const node = createNode([])
     const { writer, table, clock } = node
     table.committed.add(recent.attestation.id)

@@ -237,7 +237,7 @@ describe('PeerSync', () => {
     await syncer.stop()
   })
 
-  it('syncs pending statements if it copies no history', async () => {
+  it('completes a session if it copies no history', async () => {
     const here = createTestSync()
     connectPeers(here, 'peer')
     const syncer = createPeerSync(here, { history: undefined })
