@@ -17,6 +17,8 @@ import { round } from '../../../helpers/protocol/statements.ts'
 
 const ONE_PAIR = { pairs: ['ETH-USD'] }
 
+const hang = (): Promise<never> => new Promise(() => undefined)
+
 /** Returns the network's settings with a shorter or longer list of signers. */
 function listSigners(network: CursorNetwork, count: number): SettingsByRound {
   const { signers } = createSettings(getSimulatedKeys(count))
@@ -59,8 +61,7 @@ describe('a round stays open', () => {
     const network = new CursorNetwork({ tables: 'shared', settings: ONE_PAIR })
     const isolated = network.getMachine(3)
     const row = { attestation: network.createRow(3, 0), lastSignedAtMs: 0 }
-    const write = () => new Promise<never>(() => undefined)
-    isolated.replaceBackends = ({ table }) => ({ table: { ...table, table: { ...table.table, write } } })
+    isolated.replaceBackends = ({ table }) => ({ table: { ...table, table: { ...table.table, write: hang } } })
     const nodes = Promise.withResolvers<GossipNode>()
     isolated.waitForSettings = async (node) => nodes.resolve(node)
     network.world.network.startOutage((...link) => link.includes(3))

@@ -24,8 +24,8 @@ async function start(network: CursorNetwork): Promise<CursorNetwork> {
 /** Creates the stopped node's proposal, which only the isolated node has co-signed. One more signature would make it a row. */
 function createCoSigned(network: CursorNetwork, fields: Partial<PriceStatement> = {}): Attestation {
   const row = network.createRow(STOPPED, 0, fields)
-  const signers = [STOPPED, ISOLATED].map((index) => network.getMachine(index).key.address)
-  return { ...row, signatures: new Map([...row.signatures].filter(([signer]) => signers.includes(signer))) }
+  const signers = new Set([STOPPED, ISOLATED].map((index) => network.getMachine(index).key.address))
+  return { ...row, signatures: new Map([...row.signatures].filter(([signer]) => signers.has(signer))) }
 }
 
 function addToSigningHistory(network: CursorNetwork, attestation: Attestation): void {

@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { MAX_LOST_ROWS_PER_QUERY, PendingRows, RELEASE_DELAY_MS, RETRY_MS, STORE_DELAY_MS } from '../../../../src/core/consensus/pending-rows.ts'
+import {
+  MAX_LOST_ROWS_PER_QUERY,
+  PendingRows,
+  RELEASE_DELAY_MS,
+  RETRY_MS,
+  STORE_DELAY_MS,
+} from '../../../../src/core/consensus/pending-rows.ts'
 import type { PriceRow } from '../../../../src/core/consensus/price-rows.ts'
 import { ANY_SIGNER_RULES } from '../../../../src/protocol/price-rules.ts'
 import type { StatementId } from '../../../../src/protocol/statement.ts'
