@@ -84,12 +84,12 @@ it('each page with a line for cron sets MAILTO, and says that cron needs a mail 
   }
 })
 
-it('each line for cron hides the summary that its command prints after a success, so that only failures are mailed', () => {
+it('each line for cron redirects the summary that its command prints after a success, so that only failures are mailed', () => {
   const lines = listDocuments().flatMap((path) => readRepositoryFile(path).match(/^\S+ \S+ \* \* \* .*$/gm) ?? [])
   const withSummary = lines.filter((line) => /gossip-price publish |docker\/backup\.sh/.test(line))
   assert.notEqual(withSummary.length, 0)
   assert.deepEqual(
-    withSummary.filter((line) => !line.endsWith(' > /dev/null')),
+    withSummary.filter((line) => !/ (> \/dev\/null|\| logger -t \S+)$/.test(line)),
     [],
   )
 })
