@@ -13,12 +13,16 @@ export function runSqlFile(
   { variables = [] as readonly string[], input = '' } = {},
 ): Promise<CliResult> {
   const options = ['network=test-network', ...variables].map((variable) => `--set=${variable}`)
-  return new Promise((resolve) => {
+  return new Promise((resolve, reject) => {
     const psql = execFile(
       'psql',
       ['--no-psqlrc', url, ...options, '-f', join(ROOT, 'sql', name)],
       (_error, stdout, stderr) => resolve({ exitCode: psql.exitCode, stdout, stderr }),
     )
+    // Most files read no input, so psql may have exited already.
+    psql.stdin?.on('error', (error: NodeJS.ErrnoException) => {
+      if (error.code !== 'EPIPE') reject(error)
+    })
     psql.stdin?.end(input)
   })
 }
