@@ -415,9 +415,16 @@ describe("a vendor's response", () => {
       const feed = await createFeed(t, { 'ETH-USD': ['first'] }, { fields: { timePath: 'time' } })
       feed.respond('first', status, body)
       const { failures } = await feed.source.fetch(['ETH-USD'], t.signal)
-      assert.equal(failures.length, 1)
-      assert.doesNotMatch(JSON.stringify(failures), /unexpectedly/)
+      assert.deepEqual([failures.length, feed.logger.at('error')], [1, []])
     }
+  })
+
+  it('pauses the requests after HTTP 429, however deeply it is nested', async (t) => {
+    const feed = await createFeed(t, listAll(['first']))
+    const body = `{"message":"NOTOK","result":${'['.repeat(50_000)}${']'.repeat(50_000)}}`
+    feed.mock.overrides.set('first', (_, response) => void response.writeHead(429, { 'Retry-After': '60' }).end(body))
+    const { retries } = await feed.source.fetch(PAIRS, t.signal)
+    assert.equal(retries?.estimateDelayMs(PAIRS), 60_000)
   })
 
   it('causes a warning at startup if two pairs would read the same number from it', async (t) => {
