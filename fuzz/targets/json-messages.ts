@@ -1,6 +1,6 @@
 // What the targets for the two agreements' messages have in common.
 
-import assert from 'node:assert'
+import assert from 'node:assert/strict'
 import { isInvalidData } from '../../src/lib/errors.ts'
 import type { Address } from '../../src/protocol/address.ts'
 import { type Hex, fromHex } from '../../src/protocol/hex.ts'
@@ -28,9 +28,21 @@ export async function catchRejection<Message>(decoding: Promise<Message>): Promi
   }
 }
 
-/** The comparison is loose, because a message can contain -0. That is encoded as 0, and has the same hash and meaning. */
 export function assertRoundTrip<Message>(decodedAgain: Message, message: Message): void {
-  assert.deepEqual(decodedAgain, message, 'violated rule: the message survives a round trip')
+  assert.deepEqual(
+    replaceNegativeZeros(decodedAgain),
+    replaceNegativeZeros(message),
+    'violated rule: the message survives a round trip',
+  )
+}
+
+/** A message can contain -0, which is encoded as 0, and has the same hash and meaning. */
+function replaceNegativeZeros(value: unknown): unknown {
+  if (value === 0) return 0
+  if (typeof value !== 'object' || value === null) return value
+  if (Array.isArray(value)) return value.map(replaceNegativeZeros)
+  const entries: readonly [unknown, unknown][] = value instanceof Map ? [...value] : Object.entries(value)
+  return new Map(entries.map(([key, field]) => [key, replaceNegativeZeros(field)]))
 }
 
 export function assertSigned(digest: Hex, signatures: Iterable<readonly [Address, Signature]>): void {
