@@ -112,6 +112,16 @@ export function tryParseJson(text: string): unknown {
   }
 }
 
+/** Like `JSON.stringify`, but for a message: a value that is nested deeply enough to overflow the stack gets a placeholder. */
+export function formatUntrustedJson(value: unknown): string {
+  try {
+    return JSON.stringify(value)
+  } catch (error) {
+    if (error instanceof RangeError) return '[JSON that is nested too deeply]'
+    throw error
+  }
+}
+
 /** Quotes a string, if necessary, so that a POSIX shell treats it as a single word. */
 export function quoteForShell(text: string): string {
   const isSafe = /^[\w./:@%+,=-]+$/.test(text)

@@ -1,4 +1,5 @@
 import * as v from 'valibot'
+import { formatUntrustedJson } from '../../../lib/text.ts'
 import type { Hex } from '../../../protocol/hex.ts'
 
 export type RpcErrorKind =
@@ -143,7 +144,7 @@ function parseErrorField(error: unknown): ErrorField {
   if (typeof error === 'string') return { message: error }
 
   const { code, message, data } = v.parse(ErrorObjectSchema, error)
-  let fullMessage = typeof message === 'string' ? message : JSON.stringify(error)
+  let fullMessage = typeof message === 'string' ? message : formatUntrustedJson(error)
   // Nethermind, an Ethereum client, sends a generic message and puts the details into `data`.
   if (typeof data === 'string' && !data.startsWith('0x')) fullMessage += ` (${data})`
   return { code, message: fullMessage, data: parseRevertData(data) }

@@ -1,7 +1,7 @@
 // Puts the text of a response into our own messages. All such text must pass through `explain`.
 
 import { redactSecrets } from '../../../lib/secrets/request-secrets.ts'
-import { escapeInvisibleInJson, escapeUnprintable, tryParseJson } from '../../../lib/text.ts'
+import { escapeInvisibleInJson, escapeUnprintable, formatUntrustedJson, tryParseJson } from '../../../lib/text.ts'
 import { type Explanation, SourceError } from '../../fetch/price-source.ts'
 import { type Exchange, isVendor } from '../exchanges.ts'
 import { getValueAt } from './response-paths.ts'
@@ -51,21 +51,11 @@ export function explain(exchange: Exchange, describe: (quote: Quote) => string):
 
 function quoteValue(value: unknown, exchange: Exchange): string {
   // Keys are removed first, because a key that has been cut off can't be recognized.
-  const redacted = redactSecrets(typeof value === 'string' ? value : formatJson(value), exchange)
+  const redacted = redactSecrets(typeof value === 'string' ? value : formatUntrustedJson(value), exchange)
   const text = isHtml(redacted) ? stripMarkup(redacted) : redacted
   const start = text.slice(0, MAX_QUOTED_LENGTH + 1)
   if (typeof value === 'object' && value !== null) return shorten(start)
   return `"${shorten(JSON.stringify(start).slice(1, -1))}"`
-}
-
-/** Deep nesting overflows the stack, which must not hide the response's status or its rate limit. */
-function formatJson(value: unknown): string {
-  try {
-    return JSON.stringify(value)
-  } catch (error) {
-    if (error instanceof RangeError) return '[JSON that is nested too deeply]'
-    throw error
-  }
 }
 
 function shorten(json: string): string {
@@ -110,7 +100,7 @@ export function selectJsonExcerpt(json: unknown): unknown {
 
 /** A quote is cut off, so a long field could otherwise push the message and the reason out of it. */
 function putShortFieldsFirst(json: object): object {
-  const fields = Object.entries(json).map((entry) => ({ entry, length: formatJson(entry[1]).length }))
+  const fields = Object.entries(json).map((entry) => ({ entry, length: formatUntrustedJson(entry[1]).length }))
   return Object.fromEntries(fields.toSorted((a, b) => a.length - b.length).map(({ entry }) => entry))
 }
 

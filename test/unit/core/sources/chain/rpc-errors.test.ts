@@ -184,6 +184,11 @@ describe('RPC errors', () => {
     }
   })
 
+  it('are still rate limits if they are deeply nested', () => {
+    const data = JSON.parse(`${'['.repeat(50_000)}${']'.repeat(50_000)}`)
+    assert.equal(classifyRpcError(429, { code: 429, data }).kind, 'rate-limited')
+  })
+
   it('carry the bytes of a revert, wherever the server puts them', () => {
     // The last two are Nethermind's, from cowprotocol/watch-tower#11 and NethermindEth/nethermind#8813.
     const shapes = [
