@@ -41,8 +41,9 @@ function replaceNegativeZeros(value: unknown): unknown {
   if (value === 0) return 0
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) return value.map(replaceNegativeZeros)
-  const entries: readonly [unknown, unknown][] = value instanceof Map ? [...value] : Object.entries(value)
-  return new Map(entries.map(([key, field]) => [key, replaceNegativeZeros(field)]))
+  if (value instanceof Map) return new Map(Array.from(value, ([key, field]) => [key, replaceNegativeZeros(field)]))
+  if (Object.getPrototypeOf(value) !== Object.prototype) return value
+  return Object.fromEntries(Object.entries(value).map(([key, field]) => [key, replaceNegativeZeros(field)]))
 }
 
 export function assertSigned(digest: Hex, signatures: Iterable<readonly [Address, Signature]>): void {
