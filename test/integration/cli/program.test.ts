@@ -312,7 +312,7 @@ describe('a command that cannot run', () => {
     assert.deepEqual([exitCode, stdout], [1, ''])
     assert.match(stderr, /^gossip-price: no response from [^\n]* \(ECONNREFUSED\): [^\n]*\n$/)
     assert.ok(stderr.includes(` ${url}/`), stderr)
-    assert.match((await cli('status --data-dir nowhere')).stderr, / nowhere .*: start it/)
+    assert.match((await cli('status --data-dir nowhere')).stderr, /\/nowhere .*: start it/)
   })
 
   it('resync explains what to configure, and that a running node synchronizes by itself', async (test) => {
