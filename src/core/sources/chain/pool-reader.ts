@@ -27,9 +27,11 @@ const OLD_REASON_HEX = '4f4c44'
 const NOT_AN_ARCHIVE_NODE = 'it is not an archive node, which is required for prices older than about two hours'
 const NOT_SYNCED = 'it is missing the state of its newest block, so it may still be syncing'
 
-/** An endpoint returns null for an unknown block. This schema treats null as a block without any fields. */
+const BlockFieldSchema = v.nullish(v.union([v.string(), v.number()]))
+
+/** An endpoint returns null for an unknown block. This schema treats null, like a malformed block, as a block without any fields. */
 const BlockSchema = v.fallback(
-  v.object({ number: v.optional(v.unknown()), hash: v.optional(v.unknown()), timestamp: v.optional(v.unknown()) }),
+  v.object({ number: BlockFieldSchema, hash: BlockFieldSchema, timestamp: BlockFieldSchema }),
   {},
 )
 
