@@ -29,7 +29,7 @@ const NOT_SYNCED = 'it is missing the state of its newest block, so it may still
 
 const BlockFieldSchema = v.nullish(v.union([v.string(), v.number()]))
 
-/** An endpoint returns null for an unknown block. This schema treats null, like a malformed block, as a block without any fields. */
+/** An endpoint returns null for an unknown block. This schema converts null, or a block with a nested field, to an empty block. */
 const BlockSchema = v.fallback(
   v.object({ number: BlockFieldSchema, hash: BlockFieldSchema, timestamp: BlockFieldSchema }),
   {},
