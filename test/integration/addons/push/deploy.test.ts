@@ -121,6 +121,25 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
     assert.deepEqual([exitCode, owner, pendingOwner], [1, address, null])
   })
 
+  it('fails with advice if the receipt has a malformed contract address', async (t) => {
+    const { directory, chain, node, address, key } = await prepareCommand(t)
+    const proxy = createServer((request, response) => {
+      void json(request).then(async (body) => {
+        const { id, method, params } = body as { id: number; method: string; params: unknown[] }
+        const result = await chain.call(method, ...params)
+        const isReceipt = method === 'eth_getTransactionReceipt' && result !== null
+        const forged = isReceipt ? Object.assign({}, result, { contractAddress: { toString: 1 } }) : result
+        return response.end(JSON.stringify({ id, result: forged }))
+      })
+    })
+    const rpc = await startListening(proxy, 'the proxy', { host: '127.0.0.1', port: 0 })
+    defer(t, () => rpc.close())
+    const args = ['deploy', '--rpc', rpc.url, '--node', node.server.url, '--signers', SIGNERS.join(), ...key]
+    const { stderr, exitCode } = await runProcess(args, { directory })
+    assert.equal(exitCode, 1)
+    assert.match(stderr, new RegExp(`no contract address.*${address}`, 'i'))
+  })
+
   it('pays nothing if the feed would get no price, or if the fee exceeds --max-fee', async (t) => {
     const { directory, chain, node, address, key } = await prepareCommand(t)
     const strangers = [5, 6, 7].map((number) => testSigner(number).address)
