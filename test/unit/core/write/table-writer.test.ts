@@ -162,13 +162,18 @@ describe('a table writer', () => {
 })
 
 describe('the first unwritten round', () => {
-  it('is that of the oldest waiting row, in whichever order the rows were queued', async () => {
-    const { writer, clock } = createTestWriter()
-    writer.start()
-    await clock.advance(1_000)
-    assert.equal(writer.getFirstUnwrittenRound(), Infinity)
-    for (const row of [second, third]) writer.enqueue(row)
-    assert.equal(writer.getFirstUnwrittenRound(), 1)
+  it("is the oldest waiting row's round, regardless of the order in which the rows were queued", async () => {
+    for (const queued of [
+      [second, third],
+      [third, second],
+    ]) {
+      const { writer, clock } = createTestWriter()
+      writer.start()
+      await clock.advance(1_000)
+      assert.equal(writer.getFirstUnwrittenRound(), Infinity)
+      for (const row of queued) writer.enqueue(row)
+      assert.equal(writer.getFirstUnwrittenRound(), 1)
+    }
   })
 
   it('is 0 before the first poll and during an outage, when any row may be missing', async () => {
