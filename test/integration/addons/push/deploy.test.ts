@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { describe, it } from 'node:test'
+import { type TestContext, describe, it } from 'node:test'
 import { createServer } from 'node:http'
 import { json } from 'node:stream/consumers'
 import type { Address } from '../../../../src/protocol/address.ts'
@@ -13,6 +13,19 @@ import { firstVersion, nextVersion } from '../../../helpers/agreements/members/v
 import { prepareCommand } from '../../../helpers/addons/push/push-setup.ts'
 import { serveFiles } from '../../../helpers/db/verify/sample-archive.ts'
 import { defer } from '../../../helpers/defer.ts'
+
+/** @param respond - returns the response's `result` or `error` field */
+async function startRpcProxy(t: TestContext, respond: (method: string, params: unknown[]) => Promise<object>) {
+  const proxy = createServer((request, response) => {
+    void json(request).then(async (body) => {
+      const { id, method, params } = body as { id: number; method: string; params: unknown[] }
+      return response.end(JSON.stringify({ id, ...(await respond(method, params)) }))
+    })
+  })
+  const rpc = await startListening(proxy, 'the proxy', { host: '127.0.0.1', port: 0 })
+  defer(t, () => rpc.close())
+  return rpc
+}
 
 describe('the command gossip-price deploy', { concurrency: true }, () => {
   it('deploys a feed with the signers that the user specifies, and prints a command that submits a price', async (t) => {
@@ -101,18 +114,10 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
   it('prints the feed, and fails, if the transfer to --owner fails', async (t) => {
     const { directory, chain, node, address, key } = await prepareCommand(t)
     // This endpoint accepts the deployment, but can't estimate a call to a contract.
-    const proxy = createServer((request, response) => {
-      void json(request).then(async (body) => {
-        const { id, method, params } = body as { id: number; method: string; params: [{ to?: string }] }
-        const isRefused = method === 'eth_estimateGas' && params[0].to !== undefined
-        const outcome = isRefused
-          ? { error: { message: 'no credits' } }
-          : { result: await chain.call(method, ...params) }
-        return response.end(JSON.stringify({ id, ...outcome }))
-      })
+    const rpc = await startRpcProxy(t, async (method, params) => {
+      const isRefused = method === 'eth_estimateGas' && (params[0] as { to?: string }).to !== undefined
+      return isRefused ? { error: { message: 'no credits' } } : { result: await chain.call(method, ...params) }
     })
-    const rpc = await startListening(proxy, 'the proxy', { host: '127.0.0.1', port: 0 })
-    defer(t, () => rpc.close())
     const args = ['deploy', '--rpc', rpc.url, '--node', node.server.url, '--signers', SIGNERS.join(), ...key]
     const { stdout, stderr, exitCode } = await runProcess([...args, '--owner', bob.address, '--json'], { directory })
     assert.match(stderr, /was not offered to .*no credits.*Don't deploy again/)
@@ -123,17 +128,11 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
 
   it('fails with advice if the receipt has a malformed contract address', async (t) => {
     const { directory, chain, node, address, key } = await prepareCommand(t)
-    const proxy = createServer((request, response) => {
-      void json(request).then(async (body) => {
-        const { id, method, params } = body as { id: number; method: string; params: unknown[] }
-        const result = await chain.call(method, ...params)
-        const isReceipt = method === 'eth_getTransactionReceipt' && result !== null
-        const forged = isReceipt ? Object.assign({}, result, { contractAddress: { toString: 1 } }) : result
-        return response.end(JSON.stringify({ id, result: forged }))
-      })
+    const rpc = await startRpcProxy(t, async (method, params) => {
+      const result = await chain.call(method, ...params)
+      const isReceipt = method === 'eth_getTransactionReceipt' && result !== null
+      return { result: isReceipt ? Object.assign({}, result, { contractAddress: { toString: 1 } }) : result }
     })
-    const rpc = await startListening(proxy, 'the proxy', { host: '127.0.0.1', port: 0 })
-    defer(t, () => rpc.close())
     const args = ['deploy', '--rpc', rpc.url, '--node', node.server.url, '--signers', SIGNERS.join(), ...key]
     const { stderr, exitCode } = await runProcess(args, { directory })
     assert.equal(exitCode, 1)
