@@ -1,3 +1,4 @@
+import { isFiatCurrency } from './currencies.ts'
 import { compileTerms } from './vocabulary.ts'
 
 // Recognizes the many ways in which users' sheets refer to an asset. In this file, `asset` is always a ticker such as `ETH`.
@@ -36,7 +37,6 @@ const COMMON_CURRENCIES: ReadonlySet<string> = new Set(
     /\s+/,
   ),
 )
-const FIAT_CURRENCIES: ReadonlySet<string> = new Set(Intl.supportedValuesOf('currency'))
 
 /** Words in the names of products that are named after an asset but have their own price, such as Ethereum Classic. */
 const DERIVATIVE_WORDS = compileTerms('*classic*, *cash*, *gold*, sv, lp, *pool*, *perp*, *swap*')
@@ -54,10 +54,6 @@ const NAME_WITH_PARENTHESES = /^(?<mainName>.*\S) ?\((?<inParentheses>[^)]+)\)$/
 const LOOKALIKE_CHARACTER = /[\p{sc=Cyrillic}\p{sc=Greek}\p{Cc}]/u
 /** Only a name of at least this length can be recognized from a misspelling or from its first letters. */
 const MIN_LONG_NAME_LENGTH = 7
-
-export function isFiatCurrency(code: string): boolean {
-  return FIAT_CURRENCIES.has(code)
-}
 
 /** Whether a word is the name of a currency or of a well-known asset. */
 export function isCurrency(word: string): boolean {

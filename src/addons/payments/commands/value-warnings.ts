@@ -1,7 +1,8 @@
 /** Warns about the directions that `gossip-price value` has assumed for ambiguous words such as "payout". */
 
 import { printNote } from '../../../cli/output/terminal.ts'
-import { formatGrouped, getDecimalPlaces, sumDecimals } from '../cells/money.ts'
+import { getDecimalPlaces } from '../cells/currencies.ts'
+import { formatGrouped, sumDecimals } from '../cells/money.ts'
 import type { Payment, PaymentSheet } from '../mapping/apply-mapping.ts'
 import { type Guess, formatOption, quoteArgument } from '../mapping/questions.ts'
 

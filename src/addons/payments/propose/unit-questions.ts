@@ -2,12 +2,12 @@ import {
   findUnit,
   isAsset,
   isCurrency,
-  isFiatCurrency,
   isTradingPair,
   matchAsset,
   mentionsAsset,
   mentionsMillisatoshis,
 } from '../cells/assets.ts'
+import { isFiatCurrency } from '../cells/currencies.ts'
 import { isDate } from '../cells/dates.ts'
 import { parseAnyDecimal } from '../cells/decimals.ts'
 import { computeMedian } from '../cells/money.ts'

@@ -1,6 +1,7 @@
 import { isErr } from '../../../lib/result.ts'
 import type { MomentsProof } from '../../../protocol/proofs/verify-moments.ts'
-import { computeValue, getDecimalPlaces, sumDecimals } from '../cells/money.ts'
+import { getDecimalPlaces } from '../cells/currencies.ts'
+import { computeValue, sumDecimals } from '../cells/money.ts'
 import type { AddedCells, Grid } from '../files/grid.ts'
 import type { PaymentSheet } from '../mapping/apply-mapping.ts'
 import { annotateSheets } from '../proof/annotate-sheets.ts'
