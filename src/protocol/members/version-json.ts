@@ -26,13 +26,15 @@ import {
   compareMembers,
   getVersionChange,
   getVersionId,
-  isMemberName,
+  hasValidNames,
+  isSignedMemberName,
 } from './network-version.ts'
 import type { SignedVersion, VersionChain } from './version-chain.ts'
 
 /** The largest number of members in a version, including former members. */
 export const MAX_MEMBERS = 1_024
 const SIGNATURE_HEX = /^0x[0-9a-f]{130}$/
+const INVALID_NAME_MESSAGE = "a member's name is too long, or contains characters that are not allowed"
 
 /** A signed network version in the form in which nodes send it, store it and serve it from the HTTP API. */
 export interface SignedVersionJson {
@@ -76,10 +78,7 @@ const MemberSchema = v.pipe(
   v.object(
     {
       signer: v.custom<Address>(isAddress, "a member's signer is not a lower-case address"),
-      name: v.custom<string>(
-        (name) => typeof name === 'string' && isMemberName(name),
-        "a member's name is too long, or contains characters that are not allowed",
-      ),
+      name: v.custom<string>((name) => typeof name === 'string' && isSignedMemberName(name), INVALID_NAME_MESSAGE),
       fromRound: wholeNumber<Round>('fromRound'),
       toRound: wholeNumber<Round>('toRound'),
     },
@@ -153,7 +152,8 @@ export function parseNetworkChange(json: unknown): Result<NetworkChange> {
     interval: 1_000,
     maximum: MAX_SIGNATURES,
   })
-  return isErr(version) ? version : getVersionChange(version)
+  if (isErr(version)) return version
+  return hasValidNames(version) ? getVersionChange(version) : { error: INVALID_NAME_MESSAGE }
 }
 
 /**

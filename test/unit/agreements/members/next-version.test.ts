@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { NextVersion, type ProposedVersion } from '../../../../src/agreements/members/next-version.ts'
+import { isErr } from '../../../../src/lib/result.ts'
 import type { Approval, SignedApproval } from '../../../../src/protocol/members/approval.ts'
 import { type VersionId, getChangeId, getVersionChange } from '../../../../src/protocol/members/network-version.ts'
+import { parseNetworkChange, parseNetworkVersion } from '../../../../src/protocol/members/version-json.ts'
 import type { Round } from '../../../../src/protocol/statement.ts'
 import { type TestSigner, alice, bob, carol, dave } from '../../../helpers/protocol/statements.ts'
 import {
@@ -148,4 +150,19 @@ test('a version begins after two full rounds, except that the first version of a
   const late = { ...version, firstRound: 200 as Round }
   const afterLate = new NextVersion({ root: { kind: 'configured', version: late } }, [])
   assert.equal(afterLate.create(getVersionChange(version), 2, 100 as Round)?.firstRound, 201)
+})
+
+test('a name with a character that this engine does not know is read, but neither approved nor signed', () => {
+  for (const [name, isKnown] of [
+    ['x😀', true],
+    ['x\u{3FFFD}', false],
+  ] as const) {
+    const proposed = firstVersion([alice, bob, carol].map((signer) => [signer, name]))
+    const change = getVersionChange(proposed.version)
+    const beforeFirst = new NextVersion({ root: { kind: 'founder', founder: alice.address } }, [])
+    assert.deepEqual(parseNetworkVersion(proposed.version), proposed.version)
+    assert.equal(!isErr(parseNetworkChange(change)), isKnown)
+    assert.equal(afterFirst.allows(change), isKnown)
+    assert.equal(beforeFirst.permits({ ...proposed, approvals: [] }), isKnown)
+  }
 })

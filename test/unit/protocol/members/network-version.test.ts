@@ -111,6 +111,9 @@ describe('a network version', () => {
       { members: version.members.toReversed() },
       { members: [{ ...member, name: 'a\u202eb' }] },
       { members: [{ ...member, name: 'a\nb' }] },
+      // Unicode reserves this code point for an invisible character.
+      { members: [{ ...member, name: 'a\u2065b' }] },
+      { members: [{ ...member, name: '\u{3FFFD}'.repeat(21) }] },
       { members: [{ ...member, signer: member?.signer.toUpperCase() }] },
       { members: [member, { ...member, fromRound: 5 }] },
     ]
