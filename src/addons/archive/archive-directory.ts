@@ -19,6 +19,18 @@ import {
 } from '../../protocol/timestamps/day-timestamps.ts'
 import { parseArchiveIndex } from './archive.ts'
 
+/** The names of files that say nothing about an archive. */
+const IGNORED_NAMES: readonly RegExp[] = [
+  // Hidden files, such as `.DS_Store`.
+  /^\./,
+  // The temporary files of an interrupted write.
+  /\.new$/,
+  // What Windows Explorer adds to a folder.
+  /^(?:desktop\.ini|thumbs\.db)$/i,
+  // Windows marks a download with this data stream, which becomes a file in WSL. Its colon may be replaced by U+F03A.
+  /[:\uF03A]Zone\.Identifier$/,
+]
+
 /** The file with the prices of one pair on one day. */
 export interface ArchivedDayFile {
   readonly path: string
@@ -110,10 +122,10 @@ export class ArchiveDirectory {
     return join(this.#directory, path)
   }
 
-  /** Lists the names in a directory, except hidden files and the temporary files of an interrupted write. */
+  /** Lists the names in a directory, except {@link IGNORED_NAMES}. */
   async #listDirectory(path: string): Promise<readonly string[]> {
     const names = (await readdir(this.resolvePath(path)).catch(ignoreMissingFile)) ?? []
-    return names.filter((name) => !name.startsWith('.') && !name.endsWith('.new')).toSorted()
+    return names.filter((name) => !IGNORED_NAMES.some((pattern) => pattern.test(name))).toSorted()
   }
 }
 
