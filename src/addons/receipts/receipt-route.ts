@@ -29,7 +29,9 @@ export function createReceiptRoute(prices: PriceReader | undefined, view: Pick<N
         const versions = view.getVersions().map(toSignedVersionJson)
         const body = createReceiptOrThrowProblem(attestation, { disputed: excluded, signedDay, versions })
         const disposition = `attachment; filename="${formatReceiptName(attestation.statement)}"`
-        return { type: HTML_TYPE, body, headers: { 'content-disposition': disposition } }
+        // Without `no-transform`, a CDN may add a script to the file, which then fails verification.
+        const headers = { 'content-disposition': disposition, 'cache-control': 'no-store, no-transform' }
+        return { type: HTML_TYPE, body, headers }
       },
     },
   })

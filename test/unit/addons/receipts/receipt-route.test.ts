@@ -9,7 +9,7 @@ import { VERSION } from '../../../helpers/addons/receipts/price-files.ts'
 import { proveByDay } from '../../../helpers/protocol/signed-days.ts'
 import { alice, attest, bob, carol, dave, price, statement, testSigner } from '../../../helpers/protocol/statements.ts'
 import { createCommittedRow, startApi } from '../../../helpers/api/test-api.ts'
-import { nextVersion, signVersion } from '../../../helpers/agreements/members/version-chains.ts'
+import { firstVersion, nextVersion, signVersion } from '../../../helpers/agreements/members/version-chains.ts'
 
 interface StoredData {
   readonly attestation?: Attestation
@@ -52,6 +52,9 @@ describe('/v1/prices/{id}/receipt', () => {
       'a change of members that was repeated': {
         versions: [VERSION, nextVersion(VERSION, repeated, SIGNERS)],
       },
+      'a name with a character of a later version of Unicode': {
+        versions: [firstVersion(SIGNERS.map((signer) => [signer, 'oslo \u{3FFFD}']))],
+      },
       'older than the first version of a statically configured network': {
         versions: [signVersion({ ...VERSION.version, firstRound: replacement.firstRound as Round }, SIGNERS)],
       },
@@ -61,6 +64,11 @@ describe('/v1/prices/{id}/receipt', () => {
       assert.equal(status, 200, `${name}: ${body}`)
       assert.equal(await getVerdict(body), 'valid', name)
     }
+  })
+
+  it('tells a CDN not to change the receipt', async (t) => {
+    const { headers } = await requestReceipt(t, {})
+    assert.equal(headers['cache-control'], 'no-store, no-transform')
   })
 
   it('returns 409 with the cause if the stored data is corrupt', async (t) => {
