@@ -18,8 +18,10 @@ const MAX_LISTED_SHEETS = 20
 
 /** The messages that `gossip-price value` and the web page show after valuing payments. */
 export interface PaymentSummary {
-  /** Which columns and valuation rule were used, and what was assumed. */
+  /** Which columns and valuation rule were used. */
   readonly source: readonly string[]
+  /** The assumptions and omissions that can change the total. */
+  readonly cautions: readonly string[]
   /** The number of payments, their total amount, and their total value. */
   readonly value: string
   /** How many of the prices are proven. */
@@ -38,6 +40,7 @@ export function summarizePayments(
 ): PaymentSummary {
   return {
     source: [...files.flatMap(describeFile), ...valued.notes],
+    cautions: files.flatMap(listFileCautions),
     value: describeTotals(valued, pair),
     proof: describeProof(valued, nowMs),
     counts: describeCounts(valued),
@@ -107,13 +110,20 @@ function describeReason(rows: RowsWithSameReason): string {
   return `${location}: ${reason}. Use ${options}`
 }
 
-/** Describes which sheets and columns of a file were read, and what was assumed. */
-export function describeFile(file: PaymentFile): readonly string[] {
-  const descriptions = file.sheets.map((sheet) => {
-    const description = describeSheet(sheet).join('; ')
-    return sheet.name === '' ? description : `${sheet.name}: ${description}`
-  })
-  return [...descriptions, ...describeUnreadSheets(file)]
+/** Describes which sheets and columns of a file were read. */
+export function describeFile({ sheets }: PaymentFile): readonly string[] {
+  return sheets.map((sheet) => addSheetName(describeSheet(sheet).join('; '), sheet))
+}
+
+/** Lists the assumptions and omissions that can change a file's total. */
+export function listFileCautions(file: PaymentFile): readonly string[] {
+  const cautions = file.sheets.flatMap((sheet) => listSheetCautions(sheet).map((text) => addSheetName(text, sheet)))
+  return [...cautions, ...describeUnreadSheets(file)]
+}
+
+/** Starts a message with the name of its sheet, if there are several sheets. */
+export function addSheetName(message: string, { name }: PaymentSheet): string {
+  return name === '' ? message : `${name}: ${message}`
 }
 
 /** Returns one message that lists the non-empty sheets that were not read, or no message if there are none. */
@@ -129,9 +139,9 @@ export function describeUnreadSheets({ name, file, sheets }: PaymentFile): reado
 
 const RULE_DESCRIPTIONS = { moment: 'times', close: 'last price of each day', mean: 'mean of each day' } as const
 
-/** Describes which columns of a sheet were read, and what was assumed. */
+/** Describes which columns of a sheet were read. */
 export function describeSheet(sheet: PaymentSheet): readonly string[] {
-  const { base, time, clock, zone, amounts, rule, timeZone, notes } = sheet
+  const { time, clock, zone, amounts, rule, timeZone, notes } = sheet
   const mainAmounts = amounts.filter(isMainAmount)
   const timeColumns = [time, clock, zone].filter((column) => column !== undefined)
   const assetColumns = mainAmounts.map(({ asset }) => asset).filter((column) => column !== undefined)
@@ -146,10 +156,16 @@ export function describeSheet(sheet: PaymentSheet): readonly string[] {
     if (direction === 'opposite') columnClauses.push(`other side ${quoteName(column)}`)
   }
 
-  const descriptions = [columnClauses.join(', '), `${RULE_DESCRIPTIONS[rule]} in ${timeZone}`]
+  return [columnClauses.join(', '), `${RULE_DESCRIPTIONS[rule]} in ${timeZone}`, ...notes]
+}
+
+/** Lists the assumptions and omissions that can change a sheet's total. */
+export function listSheetCautions({ base, amounts, cautions }: PaymentSheet): readonly string[] {
+  const mainAmounts = amounts.filter(isMainAmount)
+  const hasAssetColumn = mainAmounts.some(({ asset }) => asset !== undefined)
   const hasUnit = ({ column, unit }: AmountColumn): boolean => (unit ?? findUnit(column.name, base)) !== undefined
-  if (assetNames.length === 0 && !mainAmounts.every(hasUnit)) descriptions.push(`plain numbers are taken as ${base}`)
-  return [...descriptions, ...notes]
+  if (hasAssetColumn || mainAmounts.every(hasUnit)) return cautions
+  return [`plain numbers are taken as ${base}`, ...cautions]
 }
 
 function describeAmount(amount: AmountColumn): string {

@@ -6,7 +6,7 @@ import type { PaymentSheet } from './mapping/apply-mapping.ts'
 import type { MappingFile } from './mapping/mapping-file.ts'
 import type { Answers } from './mapping/questions.ts'
 import { type PaymentFile, readPaymentFiles } from './read-files.ts'
-import { type PaymentSummary, describeFile, summarizePayments } from './summary.ts'
+import { type PaymentSummary, describeFile, listFileCautions, summarizePayments } from './summary.ts'
 import type { PaymentPriceSource } from './valuation/day-prices.ts'
 import { USDC_CONVERSION_MESSAGE, readOfficialRates } from './valuation/official-rates.ts'
 import { type ValuedPayments, valuePayments } from './valuation/value-payments.ts'
@@ -66,7 +66,7 @@ export function requirePayments({ files }: OpenedPayments): void {
   const sheets = files.flatMap((file) => file.sheets)
   if (sheets.some(mayHavePayments)) return
 
-  const details = files.flatMap(describeFile)
+  const details = [...files.flatMap(describeFile), ...files.flatMap(listFileCautions)]
   const example = sheets.flatMap(({ others }) => others).find(({ kind }) => kind !== 'no-amount')
   if (example !== undefined) details.push(`row ${example.row + 1}: ${example.reason}`)
   const fileNames = files.map(({ name }) => name).join(', ')

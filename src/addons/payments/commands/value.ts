@@ -185,6 +185,7 @@ function printSummary({ files, summary }: ValuedFiles, outputFiles: OutputFiles)
     countLine,
     ...formatRowGroups(files),
     ...noAmountLines.map((line) => `  ${line}`),
+    ...summary.cautions.map((line) => `Note: ${line}`),
   ]
   printLines(lines.map(escapeUnprintable))
 
@@ -211,7 +212,7 @@ function toResultJson({ files, valued, pair, summary }: ValuedFiles, { spreadshe
     missing,
     others,
     groups: createGroupsJson(files),
-    notes: summary.source,
+    notes: [...summary.source, ...summary.cautions],
     file: spreadsheets[0],
     files: spreadsheets,
     proof,

@@ -51,7 +51,7 @@ export function skipDuplicates(sheets: readonly PaymentSheet[]): readonly Paymen
     }
 
     if (similarRows.length > 0) {
-      sheet.notes.push(
+      sheet.cautions.push(
         `counted, although an earlier row has the same time and amount: ${formatRowNumbers(similarRows)}`,
       )
     }

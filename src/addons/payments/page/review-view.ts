@@ -14,7 +14,7 @@ import {
 } from '../mapping/mapping.ts'
 import { type RowGroup, changeTreatment, groupRows, overrideRows } from '../mapping/review.ts'
 import type { PaymentFile } from '../read-files.ts'
-import { describeSheet, describeUnreadSheets } from '../summary.ts'
+import { describeSheet, describeUnreadSheets, listSheetCautions } from '../summary.ts'
 import { replaceFlagsWithLabels } from './questions-view.ts'
 
 /** Called with a sheet's new mapping after the user has changed it. */
@@ -47,12 +47,13 @@ const REFUSED_UNTIL_DECIDED = 'refused'
 export function createReview(files: readonly PaymentFile[], onChange: MappingListener): Content {
   return files.map((file) => [
     file.sheets.map((sheet) => createSheetReview(sheet, onChange)),
-    describeUnreadSheets(file).map((text) => el('p', { class: 'soft' }, text)),
+    describeUnreadSheets(file).map((text) => el('p', {}, text)),
   ])
 }
 
 function createSheetReview(sheet: PaymentSheet, onChange: MappingListener): HTMLElement {
-  const facts = describeSheet(sheet).map((text) => el('li', {}, toSentence(replaceFlagsWithLabels(text))))
+  const facts = describeSheet(sheet).map((text) => el('li', { class: 'soft' }, toPageSentence(text)))
+  const cautions = listSheetCautions(sheet).map((text) => el('li', {}, toPageSentence(text)))
   const header = el(
     'tr',
     {},
@@ -66,10 +67,14 @@ function createSheetReview(sheet: PaymentSheet, onChange: MappingListener): HTML
     'section',
     { class: 'table-review' },
     sheet.name !== '' && el('h3', {}, sheet.name),
-    el('ul', { class: 'soft' }, facts),
+    el('ul', {}, facts, cautions),
     el('table', {}, el('thead', {}, header), el('tbody', {}, rows)),
     createOverrideForm(sheet, onChange),
   )
+}
+
+function toPageSentence(message: string): string {
+  return toSentence(replaceFlagsWithLabels(message))
 }
 
 function createGroupRow(group: RowGroup, onChange: MappingListener): HTMLElement {

@@ -33,7 +33,7 @@ interface Mention {
 
 /** Adds a question to the draft if some rows have no amount of the base asset, but mention it in a trading pair or a note. */
 export function askAboutOtherSide(draft: MappingDraft, paymentSheet: PaymentSheet): void {
-  const { base, grid, columns, origin, answers, questions, notes } = draft
+  const { base, grid, columns, origin, answers, questions, cautions } = draft
   const { mapping, time, payments, others } = paymentSheet
   const unreadColumns = listUnreadColumns(paymentSheet)
   const mentions = findMentions(draft, paymentSheet, unreadColumns)
@@ -46,7 +46,7 @@ export function askAboutOtherSide(draft: MappingDraft, paymentSheet: PaymentShee
   const example = describeCell({ row: first.row, cell: firstText })
   const finding = `${base} appears in ${columnNames} but not as the amount of ${rowNumbers}, for example ${example}`
   if (mapping.ignoreOtherSide === true) {
-    notes.push(`not counted, although ${finding}`)
+    cautions.push(`not counted, although ${finding}`)
     return
   }
 

@@ -40,13 +40,13 @@ export interface MappingProposal {
  * @throws {SpreadsheetError} if the sheet has no usable columns, or an answer doesn't fit it
  */
 export function proposeMapping(sheet: SheetWithPreset, answers: Answers): MappingProposal {
-  const draft: MappingDraft = { ...sheet, answers, questions: [], guesses: [], notes: [] }
-  const { questions, guesses, notes } = draft
+  const draft: MappingDraft = { ...sheet, answers, questions: [], guesses: [], notes: [], cautions: [] }
+  const { questions, guesses, notes, cautions } = draft
 
   // Choose the columns, and read the amounts.
   let mapping = proposeLayout(draft, sheet.preset)
   if (mapping.export !== undefined) notes.push(`an export of ${mapping.export}`)
-  if (mapping.rows.length > 0) notes.push(`overridden: ${formatRowNumbers(mapping.rows.map(({ row }) => row - 1))}`)
+  if (mapping.rows.length > 0) cautions.push(`overridden: ${formatRowNumbers(mapping.rows.map(({ row }) => row - 1))}`)
   const rows = readRows(draft, mapping)
 
   // Skip or refuse single rows that are not ordinary payments, such as totals.
@@ -65,14 +65,14 @@ export function proposeMapping(sheet: SheetWithPreset, answers: Answers): Mappin
   askAboutUnits(draft, mapping, candidateRows)
 
   // Apply the mapping, and check the result.
-  const result = applyMapping({ ...sheet, notes, guesses }, mapping)
+  const result = applyMapping({ ...sheet, notes, cautions, guesses }, mapping)
   askAboutOtherSide(draft, result)
   if (needsTimeZone(result, rows)) {
     const text = `"${result.time.name}" has no time zone. Exports often use UTC, and times entered by hand are usually local. Specify the zone`
     questions.push({ option: 'timezone', text, answers: ['UTC', 'Europe/Berlin'], kind: 'examples' })
   }
   const feeColumn = sheet.columns.find((column) => isFeeHeader(column.normalizedName) && hasAmounts(column))
-  if (feeColumn !== undefined) notes.push(`"${feeColumn.name}" is neither valued nor deducted`)
+  if (feeColumn !== undefined) cautions.push(`"${feeColumn.name}" is neither valued nor deducted`)
   return { result, questions, typeValues }
 }
 
@@ -106,7 +106,10 @@ function proposeLayout(draft: MappingDraft, preset: Mapping | undefined): Mappin
 }
 
 /** Moves a mapping file's overrides to the current positions of their rows, and adds a note if some of those rows are gone. */
-function restoreSavedOverrides({ grid, notes }: MappingDraft, saved: readonly RowOverride[]): readonly RowOverride[] {
+function restoreSavedOverrides(
+  { grid, cautions }: MappingDraft,
+  saved: readonly RowOverride[],
+): readonly RowOverride[] {
   // `treat: null` marks a row that the program refused. Only an amount or a time that the user has added is kept, and the problem
   // will be detected again if it still exists.
   const decided = saved.flatMap((override) => {
@@ -117,7 +120,7 @@ function restoreSavedOverrides({ grid, notes }: MappingDraft, saved: readonly Ro
   const restored = relocateOverrides(decided, grid)
   const lostCount = decided.length - restored.length
   if (lostCount > 0) {
-    notes.push(`not applied, because the table has no such row: ${formatCount(lostCount, 'saved row override')}`)
+    cautions.push(`not applied, because the table has no such row: ${formatCount(lostCount, 'saved row override')}`)
   }
   return restored
 }

@@ -132,7 +132,7 @@ function isClearlyZone(text: string): boolean {
  * @param rows - the rows with an amount of the asset that is being valued
  */
 export function proposeTimeFormat(draft: MappingDraft, mapping: Mapping, rows: readonly Row[]): Mapping {
-  const { notes, answers } = draft
+  const { notes, cautions, answers } = draft
   const columns = resolveTimeColumns(draft, mapping)
   const timeColumn = columns.time
   const dates = mapping.dates ?? inferDateOrder(timeColumn, draft)
@@ -152,14 +152,14 @@ export function proposeTimeFormat(draft: MappingDraft, mapping: Mapping, rows: r
   let { fillDates } = mapping
   if (fillDates === undefined && areDatesGrouped(timeColumn, undatedRows.length, rows.length)) fillDates = true
   if (fillDates === true && undatedRows.length > 0) {
-    notes.push(`the date above also applies to ${formatRowNumbers(undatedRows)}`)
+    cautions.push(`the date above also applies to ${formatRowNumbers(undatedRows)}`)
   }
 
   const isSwapped = mapping.swapDayAndMonth ?? detectSwappedDates(timeColumn, dates)
   if (isSwapped === 'unclear') {
     return { ...mapping, dates, fillDates, rows: [...mapping.rows, ...refuseSwappableDates(timeColumn, rows)] }
   }
-  if (isSwapped === true) notes.push('day and month are swapped back where Excel had swapped them')
+  if (isSwapped === true) cautions.push('day and month are swapped back where Excel had swapped them')
   return { ...mapping, dates, fillDates, swapDayAndMonth: isSwapped }
 }
 

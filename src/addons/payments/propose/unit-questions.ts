@@ -46,24 +46,24 @@ export function askAboutUnits(draft: MappingDraft, mapping: Mapping, rows: reado
 }
 
 /** Adds a note if the chosen unit differs from a smaller unit in the column's header, as satoshi does from `amount_msat`. */
-function noteContradictedUnit({ base, notes }: MappingDraft, { name }: Column, unit: string): void {
+function noteContradictedUnit({ base, cautions }: MappingDraft, { name }: Column, unit: string): void {
   const headerUnit = findUnit(name, base)
   if (headerUnit === undefined) return
   const exponent = matchAsset(headerUnit, base)
   if (typeof exponent !== 'number' || exponent === 0 || exponent === matchAsset(unit, base)) return
-  notes.push(`"${name}" seems to be in ${headerUnit}, but the chosen unit is ${unit} (see --unit)`)
+  cautions.push(`"${name}" seems to be in ${headerUnit}, but the chosen unit is ${unit} (see --unit)`)
 }
 
 /** Adds a note if the real amounts may be in a column of millisatoshis, and not in the chosen column, which states no unit. */
 function noteUnreadMillisatoshis(draft: MappingDraft, amounts: readonly AmountColumn[], amountColumn: Column): void {
-  const { base, columns, answers, notes } = draft
+  const { base, columns, answers, cautions } = draft
   if (base !== 'BTC' || answers.amount !== undefined) return
   const readColumns = new Set(amounts.map(({ column }) => column))
   const unread = columns.find(
     (column) => mentionsMillisatoshis(column.name) && !readColumns.has(column) && canBeAmount(column, base),
   )
   if (unread === undefined) return
-  notes.push(`"${amountColumn.name}" was taken as BTC, and "${unread.name}" was not read (see --amount)`)
+  cautions.push(`"${amountColumn.name}" was taken as BTC, and "${unread.name}" was not read (see --amount)`)
 }
 
 /** Under these headers, short upper-case words are initials, country codes or references, and not tickers. */
@@ -79,7 +79,7 @@ const COMMON_WORDS: ReadonlySet<string> = new Set(['YES', 'TRUE', 'FALSE', 'NONE
  * a note to the draft instead of returning a question.
  */
 function checkForOtherAssets(draft: MappingDraft, mapping: Mapping, amountColumn: Column): Question | undefined {
-  const { columns, base, answers, notes } = draft
+  const { columns, base, answers, cautions } = draft
   const { headerTicker } = /\((?<headerTicker>[A-Z][A-Z\d]{2,5})\)/.exec(amountColumn.name)?.groups ?? {}
   if (headerTicker !== undefined && mayBeOtherTicker(headerTicker, base) && answers.amount === undefined) {
     const text = `"${amountColumn.name}" may not be in ${base}. Choose its unit`
@@ -93,7 +93,7 @@ function checkForOtherAssets(draft: MappingDraft, mapping: Mapping, amountColumn
 
     const finding = `"${column.name}" seems to name other assets, for example ${describeCell(example)}`
     if (answers.amount !== undefined) {
-      notes.push(`${finding}, but all amounts were taken as ${base} (see --asset)`)
+      cautions.push(`${finding}, but all amounts were taken as ${base} (see --asset)`)
       return undefined
     }
     const text = `${finding}. Choose the column with the assets, or the unit if all amounts are in ${base} anyway`
@@ -187,7 +187,7 @@ interface AmountSize {
  * evidence is weak, it only adds a note to the draft.
  */
 function checkAmountSizes(draft: MappingDraft, source: AmountColumn, rows: readonly Row[]): Question | undefined {
-  const { base, notes } = draft
+  const { base, cautions } = draft
   const { column } = source
   const question = { option: 'unit', answers: [base], alternatives: offerOtherColumns(draft, column) } as const
 
@@ -222,7 +222,7 @@ function checkAmountSizes(draft: MappingDraft, source: AmountColumn, rows: reado
   // If the header mentions the base asset, only an amount with cents is suspicious enough for a question.
   const doubtful = outliers.find(({ written }) => !isBaseInHeader || hasCents(written))
   if (doubtful === undefined) {
-    notes.push(`much larger than the others, but taken as ${base}: ${outlierRows}`)
+    cautions.push(`much larger than the others, but taken as ${base}: ${outlierRows}`)
     return undefined
   }
   const finding = `"${column.name}" has much larger amounts in ${outlierRows}, such as ${doubtful.written}`

@@ -18,7 +18,7 @@ async function readAmounts(header: string, cells: string, base = 'BTC') {
 /** Counts the notes that refer to a flag. */
 async function countNotes(flag: string, header: string, cells: string, answers = {}) {
   const sheets = await readSheets(header, cells, 'BTC', answers)
-  return sheets.flatMap(({ notes }) => notes).filter((note) => note.includes(flag)).length
+  return sheets.flatMap(({ cautions }) => cautions).filter((note) => note.includes(flag)).length
 }
 
 describe('millisatoshis', () => {

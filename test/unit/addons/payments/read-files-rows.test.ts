@@ -4,7 +4,7 @@ import { writeXlsx } from 'hucre/xlsx'
 import type { PriceOptions } from '../../../../src/client/client.d.ts'
 import { type Answers, QuestionError } from '../../../../src/addons/payments/mapping/questions.ts'
 import { type PaymentFile, readPaymentFiles } from '../../../../src/addons/payments/read-files.ts'
-import { describeFile } from '../../../../src/addons/payments/summary.ts'
+import { listFileCautions } from '../../../../src/addons/payments/summary.ts'
 import { openPayments } from '../../../../src/addons/payments/value-files.ts'
 
 const NOW = Date.parse('2026-12-21T12:00:00Z')
@@ -176,7 +176,7 @@ describe('several tables', () => {
     assert.deepEqual(await listQuestions([bytes]), ['sent'])
     const files = await open([bytes], { sent: 'withdrawals' })
     assert.equal(summarizeLines(files), `${BOTH}, other-asset`)
-    assert.equal(files.flatMap(describeFile).at(-1), 'file 0: not read: sheet "Summary"')
+    assert.equal(files.flatMap(listFileCautions).at(-1), 'file 0: not read: sheet "Summary"')
   })
 
   it('are rejected if a sheet with amounts cannot be read', async () => {

@@ -7,7 +7,7 @@ import { applyMapping } from '../../../../../src/addons/payments/mapping/apply-m
 import type { Answers, QuestionError } from '../../../../../src/addons/payments/mapping/questions.ts'
 import { createMappingFile } from '../../../../../src/addons/payments/read-files.ts'
 import { changeTreatment, groupRows } from '../../../../../src/addons/payments/mapping/review.ts'
-import { describeFile } from '../../../../../src/addons/payments/summary.ts'
+import { listFileCautions } from '../../../../../src/addons/payments/summary.ts'
 import { createParts, createSheetXml, createTextRow, packParts } from '../../../../helpers/addons/payments/workbooks.ts'
 import { parsePaymentTimeZone } from '../../../../../src/addons/payments/cells/time-zones.ts'
 import {
@@ -81,7 +81,7 @@ describe('content that casts doubt on a default', () => {
 
   it('is absent from a plain table, whose direction is stated', async () => {
     const [file] = await readTable(PLAIN)
-    assert.match(describeFile(file ?? assert.fail()).join(), /taken as received.*--sent all/)
+    assert.match(listFileCautions(file ?? assert.fail()).join(), /taken as received.*--sent all/)
     assert.equal(await readOutcomes(PLAIN, { sent: 'all' }), '-0.85, -0.3')
   })
 

@@ -61,7 +61,7 @@ describe('values that differ only in an identifier', () => {
     const longer = createTable(complete(1), complete(2), complete(3))
     assert.equal(await readOutcomes(longer, { mapping, treat: ['complete=in'] }), '-0.1, no-payment, 0.3')
     const [file] = await readTable(table, { mapping, treat: ['complete=in'] })
-    assert.match(file?.sheets[0]?.notes.join() ?? '', /--treat/)
+    assert.match(file?.sheets[0]?.cautions.join() ?? '', /--treat/)
   })
 
   it("keep their group's saved direction when one of them is selected in full", async () => {
