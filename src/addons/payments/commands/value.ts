@@ -47,7 +47,7 @@ Examples:
   gossip-price value ledger.csv --check Price
 
 Exit codes:
-  0  Every payment has a price. With --check: every price is explained by one of the rules.
+  0  Every payment has a price. With --check: a rule explains every row, except empty cells and payments below a cent.
   1  At least one does not, or the command failed.`
 
 /** The paths of the files that the command has written. */

@@ -1,6 +1,5 @@
 import { isErr } from '../../../lib/result.ts'
 import { HOUR_MS } from '../../../lib/time.ts'
-import { findOtherCurrency } from '../cells/assets.ts'
 import { parseAnyDecimal, parseCellDecimal } from '../cells/decimals.ts'
 import { computeMedian } from '../cells/money.ts'
 import { HEADERS, isFeeHeader } from '../cells/vocabulary.ts'
@@ -8,7 +7,7 @@ import type { Column } from '../files/columns.ts'
 import { formatCell, formatRowNumbers } from '../files/grid.ts'
 import type { PaymentSheet } from '../mapping/apply-mapping.ts'
 import { QuestionError } from '../mapping/questions.ts'
-import { findNearestColumn } from '../propose/choose-column.ts'
+import { createCurrencyReader } from './column-currency.ts'
 import { type PaymentPriceSource, fetchDayPrices, isExactTimeRule } from './day-prices.ts'
 import type { ValuedPayment } from './valued-payment.ts'
 
@@ -141,17 +140,16 @@ function readFilePrices(
     pair,
   }: { readonly sheet: PaymentSheet; readonly payments: readonly ValuedPayment[]; readonly pair: string },
 ): readonly FilePrice[] {
-  const [base = '', quoteCurrency = ''] = pair.split('-')
-  const headerCurrency = findOtherCurrency(column.name, base)
-  const currencyColumn = findCurrencyColumn(column, sheet)
+  const [, quoteCurrency = ''] = pair.split('-')
+  const readCurrency = createCurrencyReader(column, sheet)
 
   const numbers: FileNumber[] = []
   for (const valued of payments) {
     const cells = sheet.grid.rows[valued.payment.row] ?? []
     const cell = cells[column.index]
     const { text = '0', unit = '' } = parseCellDecimal(cell, sheet.decimalMark ?? '.') ?? parseAnyDecimal(cell) ?? {}
-    const rowCurrency = formatCell(currencyColumn && cells[currencyColumn.index]).toUpperCase()
-    const currency = chooseCurrency(unit, headerCurrency, rowCurrency)
+    const writtenCurrency = readCurrency(cells, unit)
+    const currency = CURRENCIES_BY_SYMBOL[writtenCurrency] ?? writtenCurrency
 
     const rate = currency === valued.rate?.currency ? valued.rate.rate : undefined
     const isComparable = currency === quoteCurrency || rate !== undefined
@@ -166,26 +164,6 @@ function readFilePrices(
   if (VALUE_HEADER.test(column.normalizedName)) return asValues
   const asPrices = numbers.map((number) => toFilePrice(number, 1))
   return computeDistance(asPrices) < computeDistance(asValues) ? asPrices : asValues
-}
-
-/** Finds the nearest column that states a currency, other than the asset column of the payments themselves. */
-function findCurrencyColumn(priceColumn: Column, { columns, amounts }: PaymentSheet): Column | undefined {
-  const candidates = columns.filter((column) => {
-    const { normalizedName, cells } = column
-    if (!HEADERS.asset.test(normalizedName) || isFeeHeader(normalizedName)) return false
-    const isNumeric = parseAnyDecimal(cells[0]?.cell) !== undefined
-    const isAssetOfAmounts = amounts.some(({ asset, direction }) => asset === column && direction !== 'opposite')
-    return !isNumeric && !isAssetOfAmounts
-  })
-  return findNearestColumn(candidates, priceColumn)
-}
-
-/** A unit in the cell takes precedence over the header, and the header over a currency column. */
-function chooseCurrency(cellUnit: string, headerCurrency: string | undefined, rowCurrency: string): string {
-  // Many currencies are written with `$`, so a currency column is more precise than that symbol.
-  const isAmbiguousDollar = cellUnit === '$' && rowCurrency !== ''
-  const written = isAmbiguousDollar ? rowCurrency : cellUnit || headerCurrency || rowCurrency
-  return CURRENCIES_BY_SYMBOL[written] ?? written.toUpperCase()
 }
 
 /** Interprets a number as the value of `units` units of the asset. */
