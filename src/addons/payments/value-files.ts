@@ -2,9 +2,9 @@ import { PriceError } from '../../client/index.ts'
 import { UNISWAP } from '../../protocol/uniswap-v3.ts'
 import { SpreadsheetError } from './files/grid.ts'
 import type { NamedBytes } from './files/open-spreadsheet.ts'
-import type { PaymentSheet } from './mapping/apply-mapping.ts'
 import type { MappingFile } from './mapping/mapping-file.ts'
 import type { Answers } from './mapping/questions.ts'
+import { mayHavePayments } from './propose/propose-file.ts'
 import { type PaymentFile, readPaymentFiles } from './read-files.ts'
 import { type PaymentSummary, describeFile, listFileCautions, summarizePayments } from './summary.ts'
 import type { PaymentPriceSource } from './valuation/day-prices.ts'
@@ -73,10 +73,6 @@ export function requirePayments({ files }: OpenedPayments): void {
   throw new SpreadsheetError(
     `${fileNames} has no payment in ${sheets[0]?.base} (${details.join('; ')}). Check --amount, --asset, --unit, --alias and --pair`,
   )
-}
-
-function mayHavePayments({ payments, others }: PaymentSheet): boolean {
-  return payments.length > 0 || others.some(({ kind }) => kind === 'refused')
 }
 
 /**

@@ -6,6 +6,7 @@ import { findColumns, formatRowCells, readColumns } from '../files/columns.ts'
 import { type Grid, SpreadsheetError } from '../files/grid.ts'
 import { MAX_TITLE_ROWS } from '../files/limits.ts'
 import { type Mapping, MappingSchema, type TypeMapping, jsonArray } from './mapping.ts'
+import { findOutgoingName } from './outgoing-names.ts'
 import { isMainAmount } from './read-rows.ts'
 import { normalizeType } from './read-types.ts'
 
@@ -92,10 +93,14 @@ export function findSavedMapping(file: MappingFile, grid: Grid, fileName: string
  */
 function scoreOrigin(mapping: Mapping, grid: Grid, fileName: string): number {
   let score = 0
-  if (grid.sheet !== undefined && mapping.sheet === grid.sheet) score += 4
-  if (mapping.file === fileName) score += 2
+  if (grid.sheet !== undefined && mapping.sheet === grid.sheet) score += 8
+  if (mapping.file === fileName) score += 4
   // Next month's file usually differs only in the digits of its name.
-  if (removeDigits(mapping.file) === removeDigits(fileName)) score += 1
+  if (removeDigits(mapping.file) === removeDigits(fileName)) score += 2
+  // A workbook's sheets for incoming and outgoing payments often have the same header.
+  const wasOutgoing = findOutgoingName(mapping.file, mapping.sheet) !== undefined
+  const isOutgoing = findOutgoingName(fileName, grid.sheet) !== undefined
+  if (wasOutgoing === isOutgoing) score += 1
   return score
 }
 

@@ -78,6 +78,29 @@ export function isEditForSheet(edit: RowEdit, { name, fileName, grid }: Sheet): 
 }
 
 /**
+ * Returns an entry of `--row` in a form that {@link isEditForSheet} accepts for just one sheet. `May:7` refers to the file
+ * `May.csv`, unless a sheet is called `May`.
+ *
+ * @throws {SpreadsheetError} if the entry is malformed, or doesn't refer to exactly one sheet
+ */
+export function resolveRowEntry(entry: string, sheets: readonly Sheet[]): string {
+  const edit = parseRowEdit(entry)
+  const matchCount = sheets.filter((sheet) => isEditForSheet(edit, sheet)).length
+  if (matchCount === 1) return entry
+
+  const { sheetName = '' } = edit
+  const [sheet, ...others] = sheets.filter(({ fileName }) => fileName.replace(/\.[^.]+$/, '') === sheetName)
+  if (matchCount === 0 && sheet !== undefined && others.length === 0) {
+    return sheet.fileName + entry.trim().slice(sheetName.length)
+  }
+
+  const sheetNames = sheets.map(({ name, fileName }) => `"${name || fileName}"`).join(', ')
+  throw new SpreadsheetError(
+    `--row ${entry} must start with the name of one table, followed by a colon. The tables are ${sheetNames}`,
+  )
+}
+
+/**
  * Merges the user's edits into a list of overrides. An edit replaces whatever the program had proposed for its row, and extends
  * the user's earlier edits.
  *

@@ -2,6 +2,7 @@ import { mentionsAsset } from '../cells/assets.ts'
 import { HEADERS, normalizeText } from '../cells/vocabulary.ts'
 import { type Sheet, findColumns } from '../files/columns.ts'
 import { type Grid, SpreadsheetError, formatCell } from '../files/grid.ts'
+import type { PaymentSheet } from '../mapping/apply-mapping.ts'
 import { type Answers, getSheetPrefix } from '../mapping/questions.ts'
 import { type MappingProposal, type SheetWithPreset, proposeMapping } from './propose-mapping.ts'
 
@@ -48,7 +49,10 @@ export function distributeAnswers(sheets: readonly SheetWithPreset[], answers: A
   /** Whether a sheet raises a question for an option, given the answers that it has received so far. */
   function asksFor(sheet: SheetWithPreset, option: string): boolean {
     const outcome = tryProposeMapping(sheet, answersBySheet.get(sheet))
-    return !(outcome instanceof SpreadsheetError) && outcome.questions.some((question) => question.option === option)
+    if (outcome instanceof SpreadsheetError) return false
+    // Release 1.17 didn't ask because of a name such as "Purchases". So a script's `--sent all` is meant for the other
+    // sheets too, whereas the answers that the question offers start with the sheet's name.
+    return outcome.questions.some((question) => question.option === option && question.isAboutName !== true)
   }
 
   for (const [option, answer] of Object.entries({ time, amount, out, asset })) distribute(option, answer, hasColumn)
@@ -108,6 +112,17 @@ export function proposeForFile(
   if (proposals.length === 0) throw new SpreadsheetError(message)
   const readableSheets = proposals.map(({ result }) => result.grid.sheet).join()
   throw new SpreadsheetError(`${message}. To leave it out: --sheet "${readableSheets}"`)
+}
+
+/** Whether any row of a sheet is a payment, or was refused and may be one. */
+export function mayHavePayments({ payments, others }: PaymentSheet): boolean {
+  return payments.length > 0 || others.some(({ kind }) => kind === 'refused')
+}
+
+/** Whether a sheet that is not being read would have payments if it were. */
+export function wouldHavePayments(sheet: SheetWithPreset): boolean {
+  const outcome = tryProposeMapping(sheet)
+  return outcome instanceof SpreadsheetError ? hasAmountColumn(sheet.grid, sheet.base) : mayHavePayments(outcome.result)
 }
 
 /** Whether any row of a sheet has a header for amounts, with numbers somewhere below it. */

@@ -1,0 +1,41 @@
+import { compileTerms, normalizeText } from '../cells/vocabulary.ts'
+import type { Grid } from '../files/grid.ts'
+import type { Mapping } from './mapping.ts'
+
+// Some words in the name of a sheet or file suggest that its unsigned amounts were sent. Unlike "expenses", the words in
+// this file don't become the value of the `title` reader, because saved mappings depend on those values.
+
+const OUTGOING_NAMES = compileTerms(`purchases, disposal, disposals, outflow, outflows, outgoings, spending, einkaufe,
+  abgange, achats, depenses, compras, gastos`)
+/** This word doesn't count in a file's name, because programs often call their output `out.csv`. */
+const OUTGOING_SHEET_NAMES = compileTerms('out')
+const INCOMING_SHEET_NAMES = compileTerms('in, sales, inflow, inflows, acquisitions')
+
+/** Returns the word in the name of a sheet or of its file that suggests outgoing payments, if there is one. */
+export function findOutgoingName(fileName: string | undefined, sheetName: string | undefined): string | undefined {
+  const sheetText = normalizeText(sheetName)
+  return (
+    OUTGOING_SHEET_NAMES.find(sheetText) ??
+    OUTGOING_NAMES.find(sheetText) ??
+    OUTGOING_NAMES.find(normalizeText(fileName))
+  )
+}
+
+/**
+ * A mapping that was saved for the sheet "In" also fits the sheet "Out", and the other way round. This removes the
+ * direction that was saved for a whole sheet if the new sheet's name casts doubt on it, so that the user is asked again.
+ */
+export function removeDoubtfulDirection(mapping: Mapping, { sheet }: Grid, fileName: string): Mapping {
+  const wasOutgoing = findOutgoingName(mapping.file, mapping.sheet) !== undefined
+  const isOutgoing = findOutgoingName(fileName, sheet) !== undefined
+  // A neutral name such as "December" says nothing against the mapping that the user has chosen.
+  const isOpposite = wasOutgoing ? !isOutgoing && INCOMING_SHEET_NAMES.test(normalizeText(sheet)) : isOutgoing
+  if (!isOpposite) return mapping
+
+  const types = mapping.types.map((type) => {
+    if (type.read !== 'title') return type
+    const fitsName = Object.values(type.values).every((treatment) => (treatment === 'out') === isOutgoing)
+    return fitsName ? type : { ...type, values: {} }
+  })
+  return { ...mapping, types }
+}
