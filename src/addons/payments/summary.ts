@@ -8,6 +8,7 @@ import { formatRowNumbers, hasContent } from './files/grid.ts'
 import type { OtherRow, PaymentSheet } from './mapping/apply-mapping.ts'
 import { quoteArgument } from './mapping/questions.ts'
 import { type AmountColumn, isMainAmount, isOutgoingColumn } from './mapping/read-rows.ts'
+import { describeUnvaluedColumns } from './mapping/unvalued-columns.ts'
 import type { PaymentFile } from './read-files.ts'
 import type { ValuedPayments } from './valuation/value-payments.ts'
 import type { UnvaluedRow } from './valuation/valued-payment.ts'
@@ -38,9 +39,13 @@ export function summarizePayments(
   valued: ValuedPayments,
   { files, pair, nowMs }: { readonly files: readonly PaymentFile[]; readonly pair: string; readonly nowMs: number },
 ): PaymentSummary {
+  const sheets = files.flatMap((file) => file.sheets)
+  const unvaluedColumns = sheets.flatMap((sheet) =>
+    describeUnvaluedColumns(sheet).map((text) => addSheetName(text, sheet)),
+  )
   return {
     source: [...files.flatMap(describeFile), ...valued.notes],
-    cautions: files.flatMap(listFileCautions),
+    cautions: [...files.flatMap(listFileCautions), ...unvaluedColumns],
     value: describeTotals(valued, pair),
     proof: describeProof(valued, nowMs),
     counts: describeCounts(valued),

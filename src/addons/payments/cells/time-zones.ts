@@ -140,6 +140,25 @@ export function findZoneInText(text: string): WrittenZone | undefined {
   return findZoneByCity(city)
 }
 
+/** West of Greenwich, Binance writes `UTC--6`. A colon is not allowed in a file name on Windows, so browsers replace it. */
+const OFFSET_IN_FILE_NAME =
+  /(?:UTC|GMT) ?(?:(?<sign>\+|--?)(?<hours>\d\d?)(?:[:_.-]?(?<minutes>00|30|45)|(?<half>\.5))?)?/
+const ZONE_IN_PARENTHESES = new RegExp(`\\(${OFFSET_IN_FILE_NAME.source}\\)`, 'i')
+const ZONE_AS_WORD = new RegExp(`(?<=^|[ _.-])${OFFSET_IN_FILE_NAME.source}(?=[ _.]|$)`)
+/** Matches a time of day, such as `14-05-06`, `14h05` or the end of `202611251405`, right before a zone. */
+const TIME_BEFORE_ZONE = /(?:[ T_]\d\d[:_.h-]\d\d(?:[:_.-]\d\d)?|[ T_-]\d{6}|\d{12})(?:\.\d+)?[ _-]?(?:UTC|GMT)/
+
+/** Finds the offset in a file name such as `history(UTC+7).csv`, and returns it in the form `+07:00`, or as `UTC`. */
+export function findZoneInFileName(name: string): string | undefined {
+  let match = ZONE_IN_PARENTHESES.exec(name)
+  // Without parentheses, a zone after a time only says when the file was created, and in `sales-UTC-11`, 11 may be the month.
+  if (match === null && !TIME_BEFORE_ZONE.test(name) && !/-(?:UTC|GMT)-\d/.test(name)) match = ZONE_AS_WORD.exec(name)
+  if (match === null) return undefined
+
+  const { sign = '+', hours = '0', minutes = '00', half } = match.groups ?? {}
+  return parsePaymentTimeZone(`UTC${sign[0]}${hours}:${half === undefined ? minutes : '30'}`)
+}
+
 /** Caches {@link getStableOffsetMs} by time zone and day, because `Intl` is too slow to call for each payment. */
 const stableOffsets = new Map<string, number | undefined>()
 

@@ -40,6 +40,7 @@ const COINBASE: readonly KnownExport[] = [
     ],
     time: 'Timestamp',
     isUtc: true,
+    id: ['ID'],
     amounts: [
       { column: 'Quantity Transacted', asset: 'Asset' },
       {
@@ -96,6 +97,7 @@ const COINBASE: readonly KnownExport[] = [
     ],
     time: 'created at',
     isUtc: true,
+    id: ['trade id', 'product'],
     amounts: [
       { column: 'size', asset: 'size unit' },
       { column: 'total', asset: 'price/fee/total unit', direction: 'opposite' },
@@ -267,6 +269,7 @@ const KRAKEN: readonly KnownExport[] = [
     ],
     time: 'time',
     isUtc: true,
+    id: ['txid'],
     amounts: [{ column: 'amount', asset: 'asset', direction: 'as signed' }],
     aliases: { ETH2: 'ETH' },
     types: [
@@ -294,6 +297,7 @@ const KRAKEN: readonly KnownExport[] = [
     ],
     time: 'time',
     isUtc: true,
+    id: ['txid', 'ordertxid'],
     amounts: [
       { column: 'vol', asset: 'pair' },
       { column: 'cost', asset: 'pair', direction: 'opposite' },
@@ -349,6 +353,7 @@ const CASH_APP: KnownExport = {
   program: 'Cash App',
   layouts: [`Date, Transaction ID, ${CASH_APP_COLUMNS}`, `Transaction ID, Date, ${CASH_APP_COLUMNS}`],
   time: 'Date',
+  id: ['Transaction ID'],
   amounts: [{ column: 'Asset Amount', asset: 'Asset Type' }],
   types: [
     {
@@ -369,6 +374,7 @@ const UPHOLD: readonly KnownExport[] = [
     ],
     time: 'Date',
     isUtc: true,
+    id: ['Id'],
     amounts: [
       { column: 'Destination Amount', asset: 'Destination Currency' },
       { column: 'Origin Amount', asset: 'Origin Currency', direction: 'out' },
@@ -385,6 +391,7 @@ const UPHOLD: readonly KnownExport[] = [
        destination_currency, destination_amount, destination_commission`,
     ],
     time: 'date',
+    id: ['id'],
     amounts: [
       { column: 'destination_amount', asset: 'destination_currency' },
       { column: 'origin_amount', asset: 'origin_currency', direction: 'out' },

@@ -15,7 +15,14 @@ export interface KnownExport {
   readonly time: string
   /** Whether the times are in UTC, even if the header doesn't state a time zone. */
   readonly isUtc?: boolean
+  /**
+   * The column with each transaction's id, followed by the columns that tell apart the accounts that one transaction pays. Rows of
+   * two exports are the same payment if these cells, the time and the amount are equal. Without an id, all cells have to be equal.
+   */
+  readonly id?: readonly string[]
   readonly amounts: readonly KnownAmount[]
+  /** Whether outgoing amounts include the fee. */
+  readonly includesFee?: boolean
   /** Maps the export's name for an asset to the usual ticker, for example `ETH2` to `ETH`. */
   readonly aliases?: Readonly<Record<string, string>>
   /** The columns that classify the rows by type or status. An entry is ignored if the file doesn't have its column. */

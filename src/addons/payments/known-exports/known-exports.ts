@@ -52,18 +52,18 @@ function matchesPattern(columnName: string, pattern: string): boolean {
   })
 }
 
+export function findExportColumn(columns: readonly Column[], pattern: string): Column | undefined {
+  return columns.find(({ name }) => matchesPattern(name, pattern))
+}
+
 /**
  * Creates the mapping for a sheet with a known layout. A mapping specifies how to read the sheet's payments, and is derived by
  * replacing the export's header patterns with the sheet's actual column names.
  */
 export function createExportMapping(known: KnownExport, { columns, headerRow }: Sheet): Mapping {
-  function findColumn(pattern: string): Column | undefined {
-    return columns.find(({ name }) => matchesPattern(name, pattern))
-  }
-
   /** A reference such as `column C` matches no header, and is kept as it is. */
   function toColumnId(pattern: string): string {
-    const column = findColumn(pattern)
+    const column = findExportColumn(columns, pattern)
     return column === undefined ? pattern : getColumnId(column, columns)
   }
 
@@ -79,7 +79,7 @@ export function createExportMapping(known: KnownExport, { columns, headerRow }: 
 
   const types: TypeMapping[] = []
   for (const { column, read, ...valuesByTreatment } of known.types) {
-    if (findColumn(column) === undefined) continue
+    if (findExportColumn(columns, column) === undefined) continue
     types.push({ column: toColumnId(column), read, values: toTreatmentByValue(valuesByTreatment) })
   }
 

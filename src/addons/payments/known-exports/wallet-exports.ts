@@ -1,3 +1,4 @@
+import { UNKNOWN_DIRECTION } from '../mapping/apply-mapping.ts'
 import { EMPTY_VALUE } from '../mapping/read-types.ts'
 import type { KnownExport } from './export-format.ts'
 
@@ -24,6 +25,7 @@ const ETHERSCAN: readonly KnownExport[] = [
        CurrentValue*, TxnFee(*, TxnFee(USD), Historical*, Status, ErrCode, Method?, PrivateNote?`,
     ],
     time: 'UnixTimestamp',
+    id: ['Txhash|Transaction Hash', 'From', 'To'],
     amounts: ETHERSCAN_AMOUNTS,
     // A successful transaction has a blank status. `Error(1)` is left out on purpose, so that the user is asked about it: it
     // means that an inner call failed, and the ether may or may not have moved.
@@ -37,6 +39,7 @@ const ETHERSCAN: readonly KnownExport[] = [
        ContractAddress, Value_IN(*, Value_OUT(*, CurrentValue*, Historical*, Status, ErrCode, Type, PrivateNote?`,
     ],
     time: 'UnixTimestamp',
+    id: ['Txhash|Transaction Hash', 'From', 'TxTo'],
     amounts: ETHERSCAN_AMOUNTS,
     types: [
       { column: 'Type', 'as signed': 'call, create, create2, suicide, self-destruct' },
@@ -52,11 +55,24 @@ const LEDGER_LIVE: KnownExport = {
      Account xpub|Account id, Countervalue Ticker?, Countervalue at Operation Date?, Countervalue at CSV Export?`,
   ],
   time: 'Operation Date',
+  id: ['Operation Hash', 'Account Name', 'Account xpub|Account id'],
   amounts: [{ column: 'Operation Amount', asset: 'Currency Ticker' }],
+  includesFee: true,
   types: [
     { column: 'Operation Type', in: 'IN, REWARD', out: 'OUT, FEES', skip: 'NFT_IN' },
     { column: 'Status', 'as signed': 'Confirmed', skip: 'Failed' },
   ],
+}
+
+/**
+ * Trezor Suite gives every row the type of its transaction, and puts the fee in the first row. On Ethereum, a later row of a `SENT`
+ * transaction is often what the user received, as in a swap or an unstaking. But it can also be a staking pool's own transfer. In a
+ * Bitcoin transaction, such a row is simply another recipient.
+ */
+const refuseInternalTransfer: KnownExport['treatRow'] = (readCell) => {
+  const isLaterRow = readCell('Type') === 'SENT' && readCell('Fee') === ''
+  const isEthereum = readCell('Address').startsWith('0x')
+  return isLaterRow && isEthereum ? { treat: null, reason: UNKNOWN_DIRECTION } : undefined
 }
 
 const TREZOR_SUITE: KnownExport = {
@@ -66,8 +82,10 @@ const TREZOR_SUITE: KnownExport = {
   ],
   time: 'Timestamp',
   isUtc: true,
+  id: ['Transaction ID', 'Address'],
   amounts: [{ column: 'Amount', asset: 'Amount unit' }],
   types: [{ column: 'Type', in: 'RECV', out: 'SENT', skip: 'SELF, FAILED' }],
+  treatRow: refuseInternalTransfer,
 }
 
 const COIN_TRACKING_TYPES: KnownExport['types'] = [
@@ -88,6 +106,7 @@ const COIN_TRACKING: readonly KnownExport[] = [
     program: 'CoinTracking',
     layouts: ['Type, Buy, Cur., Sell, Cur., Fee?, Cur.?, Exchange, Group?, Comment, Date, Tx-ID?'],
     time: 'Date',
+    id: ['Tx-ID', 'Exchange'],
     amounts: [
       { column: 'Buy', asset: 'column C' },
       { column: 'Sell', asset: 'column E', direction: 'out' },
@@ -125,6 +144,7 @@ const KOINLY: readonly KnownExport[] = [
     ],
     time: 'Date',
     isUtc: true,
+    id: ['TxHash', 'Sending Wallet', 'Receiving Wallet', 'TxSrc', 'TxDest'],
     amounts: [
       { column: 'Sent Amount', asset: 'Sent Currency', direction: 'out' },
       { column: 'Received Amount', asset: 'Received Currency' },
@@ -139,9 +159,10 @@ const KOINLY: readonly KnownExport[] = [
        Net Worth Currency, Fee Worth Amount, Fee Worth Currency, Net Value (read-only), Fee Value (read-only),
        Value Currency (read-only), Deleted, From Source (read-only), To Source (read-only), Negative Balances (read-only),
        Missing Rates (read-only), Missing Cost Basis (read-only), Synced To Accounting At (UTC read-only), TxSrc, TxDest, TxHash,
-       Description`,
+       Method Name (read-only)?, Description`,
     ],
     time: 'Date (UTC)',
+    id: ['ID (read-only)'],
     amounts: [
       { column: 'To Amount', asset: 'To Currency' },
       { column: 'From Amount', asset: 'From Currency', direction: 'out' },

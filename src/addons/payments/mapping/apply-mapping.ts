@@ -62,6 +62,17 @@ export interface PaymentSheet extends AnnotatedSheet, TimeColumns {
   readonly timeZone: string
   /** Undefined if neither the user nor the format of the amounts determines the decimal mark. */
   readonly decimalMark: DecimalMark | undefined
+  /** Undefined until the sheet has been compared with the others. */
+  readonly duplicateWarnings?: readonly DuplicateWarning[]
+}
+
+/** Rows that may or may not repeat an earlier sheet's. The user can settle each of them by skipping or counting it. */
+export interface DuplicateWarning {
+  /** Whether the rows were counted (`possible-duplicates`) or skipped. These strings appear in the JSON output. */
+  readonly code: 'possible-duplicates' | 'skipped-duplicates'
+  readonly text: string
+  /** The indexes of the rows. */
+  readonly rows: readonly number[]
 }
 
 /** Why a row is not a payment. */
@@ -74,7 +85,11 @@ const REMEDIES = {
   setTime: '--row ROW=YYYY-MM-DDThh:mm or --row ROW=skip',
   count: '--row ROW=count or --row ROW=skip',
   countOrSetAmount: '--row ROW=count, --row ROW=AMOUNT or --row ROW=skip',
+  setDirection: '--row ROW=in, --row ROW=out or --row ROW=skip',
 }
+
+/** The reason for refusing a row that may get the wrong sign if it is counted according to its type. */
+export const UNKNOWN_DIRECTION = 'its type describes the whole transaction. If its address is yours, it was received'
 
 /**
  * Applies a mapping, which specifies what a sheet's columns and types mean, and sorts the rows into payments and others. It never
@@ -160,6 +175,7 @@ function decideTreatment(
   if (override?.treat === 'skip') return skip(override.reason ?? 'skipped by the mapping')
   if (override?.treat === null) {
     // An override with `treat: null` means that the user has yet to decide how to treat the row.
+    if (override.reason === UNKNOWN_DIRECTION) return refuse(override.reason, REMEDIES.setDirection)
     const remedy = leg === undefined ? REMEDIES.setAmount : REMEDIES.countOrSetAmount
     return refuse(override.reason ?? 'the mapping leaves it open', remedy)
   }

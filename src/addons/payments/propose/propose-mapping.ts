@@ -1,7 +1,6 @@
 import { isErr } from '../../../lib/result.ts'
 import { formatCount } from '../../../lib/text.ts'
-import { isFeeHeader } from '../cells/vocabulary.ts'
-import { type Sheet, formatRowCells, hasAmounts, requireColumn } from '../files/columns.ts'
+import { type Sheet, formatRowCells, requireColumn } from '../files/columns.ts'
 import { formatCell, formatRowNumbers } from '../files/grid.ts'
 import { findKnownExport } from '../known-exports/known-exports.ts'
 import { type PaymentSheet, applyMapping, findRemovalReason } from '../mapping/apply-mapping.ts'
@@ -13,9 +12,10 @@ import { isEditForSheet, mergeOverrides, parseRowEdit, relocateOverrides } from 
 import { applyOtherSideAnswer, askAboutOtherSide } from './other-side.ts'
 import { proposeAmounts } from './propose-amounts.ts'
 import { inferDecimalMark } from './propose-decimal-mark.ts'
-import { proposeRowOverrides } from './propose-rows.ts'
-import { proposeTimeColumns, proposeTimeFormat } from './propose-times.ts'
+import { findFailedTransfers, proposeRowOverrides } from './propose-rows.ts'
+import { proposeTimeFormat } from './propose-times.ts'
 import { proposeTypes } from './propose-types.ts'
+import { proposeTimeColumns } from './time-columns.ts'
 import { askAboutUnits } from './unit-questions.ts'
 
 export interface SheetWithPreset extends Sheet, Pick<MappingDraft, 'origin' | 'mentionedValues'> {
@@ -68,12 +68,18 @@ export function proposeMapping(sheet: SheetWithPreset, answers: Answers): Mappin
   const result = applyMapping({ ...sheet, notes, cautions, guesses }, mapping)
   askAboutOtherSide(draft, result)
   if (needsTimeZone(result, rows)) {
-    const text = `"${result.time.name}" has no time zone. Exports often use UTC, and times entered by hand are usually local. Specify the zone`
+    const text = `"${result.time.name}" has no time zone. Specify the zone of the program or person that wrote the times`
     questions.push({ option: 'timezone', text, answers: ['UTC', 'Europe/Berlin'], kind: 'examples' })
   }
-  const feeColumn = sheet.columns.find((column) => isFeeHeader(column.normalizedName) && hasAmounts(column))
-  if (feeColumn !== undefined) cautions.push(`"${feeColumn.name}" is neither valued nor deducted`)
-  return { result, questions, typeValues }
+  // Release 1.17 counted failed transfers, so a script's `--types` or `--treat` may list a value that only they have.
+  const failedValues = listTypeValues(draft, mapping, findFailedTransfers(draft, rows))
+  return { result, questions, typeValues: [...typeValues, ...failedValues] }
+}
+
+/** Returns the types of some rows, without asking about them. */
+function listTypeValues(draft: MappingDraft, mapping: Mapping, rows: readonly Row[]): readonly string[] {
+  if (rows.length === 0) return []
+  return proposeTypes({ ...draft, questions: [], guesses: [], cautions: [] }, mapping, rows).values
 }
 
 /** Returns a mapping that is complete enough to read each row's amounts. */

@@ -1,6 +1,6 @@
 import { isDate } from '../cells/dates.ts'
 import { WORDS, isStatusHeader, normalizeText } from '../cells/vocabulary.ts'
-import { type Column, isNonZero } from '../files/columns.ts'
+import { type Column, type Sheet, isNonZero } from '../files/columns.ts'
 import { formatCell, isFilled } from '../files/grid.ts'
 import type { Mapping, RowOverride } from '../mapping/mapping.ts'
 import type { MappingDraft } from '../mapping/questions.ts'
@@ -25,6 +25,7 @@ export function proposeRowOverrides(
   const isSplitAtComma = createSplitAmountCheck(draft, rows, amounts)
   const explainMissingAmount = createMissingAmountCheck(draft, rows, { time, amounts })
   const isKnownExport = mapping.export !== undefined
+  const failedTransfers = new Set(findFailedTransfers(draft, rows))
 
   function findRefusalReason(row: Row): string | undefined {
     if (totals.get(row) === 'possible') {
@@ -40,6 +41,10 @@ export function proposeRowOverrides(
   const overrides: RowOverride[] = []
   for (const row of rows) {
     if (row.override !== undefined) continue
+    if (failedTransfers.has(row)) {
+      overrides.push({ row: row.index + 1, treat: 'skip', reason: `"${ERROR_HEADER}" says that it failed` })
+      continue
+    }
     if (totals.get(row) === 'certain') {
       overrides.push({ row: row.index + 1, treat: 'skip', reason: 'a sum or balance' })
       continue
@@ -48,6 +53,18 @@ export function proposeRowOverrides(
     if (reason !== undefined) overrides.push({ row: row.index + 1, treat: null, reason })
   }
   return overrides
+}
+
+const ERROR_HEADER = 'ErrCode'
+
+/**
+ * Returns the failed rows in Blockscout's export of internal transactions. It has no status: a failed row keeps its value, and has
+ * a text such as `out of gas` in `ErrCode`. In other sheets, that column may also say `OK`.
+ */
+export function findFailedTransfers({ columns }: Sheet, rows: readonly Row[]): readonly Row[] {
+  const errorColumn = columns.find(({ name }) => name === ERROR_HEADER)
+  if (errorColumn === undefined || !columns.some(({ name }) => name === 'CallType')) return []
+  return rows.filter(({ cells, legs }) => legs.length > 0 && isFilled(cells[errorColumn.index]))
 }
 
 /** Matches a number with a decimal comma and an optional unit, such as `0,85 ETH`. */

@@ -18,6 +18,10 @@ const BITTREX =
 const BINANCE_TRADES = 'Date(UTC),Market,Type,Price,Amount,Total,Fee,Fee Coin'
 const BINANCE_FILLS = 'Date(UTC),Pair,Side,Price,Executed,Amount,Fee'
 const BINANCE_TRANSFERS = 'Date(UTC),Coin,Network,Amount,TransactionFee,Address,TXID,SourceAddress,PaymentID,Status'
+const KOINLY_BULK =
+  'ID (read-only),Parent ID (read-only),Date (UTC),Type,Tag,From Wallet (read-only),From Wallet ID,From Amount,From Currency,To Wallet (read-only),To Wallet ID,To Amount,To Currency,Fee Amount,Fee Currency,Net Worth Amount,Net Worth Currency,Fee Worth Amount,Fee Worth Currency,Net Value (read-only),Fee Value (read-only),Value Currency (read-only),Deleted,From Source (read-only),To Source (read-only),Negative Balances (read-only),Missing Rates (read-only),Missing Cost Basis (read-only),Synced To Accounting At (UTC read-only),TxSrc,TxDest,TxHash,Description'
+const TREZOR = 'Timestamp,Date,Time,Type,Transaction ID,Fee,Fee unit,Address,Label,Amount,Amount unit,Fiat (USD),Other'
+const TREZOR_SWAP = `${TREZOR}\n1793887500,,,SENT,0x1,0.01,ETH,0xa,,21000,USDC,,\n1793887500,,,SENT,0x1,,,0xb,,7,ETH,,`
 
 /** Each layout with one row of 2 ETH, and the amount that the row is worth. */
 const LAYOUTS: readonly (readonly [header: string, row: string, amount: string])[] = [
@@ -120,11 +124,7 @@ const LAYOUTS: readonly (readonly [header: string, row: string, amount: string])
     '@1,ETH,IN,2,0,0x1,Main,a',
     '2',
   ],
-  [
-    'Timestamp,Date,Time,Type,Transaction ID,Fee,Fee unit,Address,Label,Amount,Amount unit,Fiat (USD),Other',
-    '1793887500,,,SENT,0x1,0,ETH,0xa,,2,ETH,1,',
-    '-2',
-  ],
+  [TREZOR, '1793887500,,,SENT,0x1,0,ETH,0xa,,2,ETH,1,', '-2'],
   ['Type,Buy,Cur.,Sell,Cur.,Exchange,Comment,Date', 'Trade,5,USD,2,ETH,a,,@1', '-2'],
   ['Type,Buy,Cur.,Sell,Cur.,Fee,Cur.,Exchange,Group,Comment,Date', 'Trade,5,USD,2,ETH,,,a,,,@1', '-2'],
   [
@@ -137,11 +137,7 @@ const LAYOUTS: readonly (readonly [header: string, row: string, amount: string])
     '@1,exchange,,a,2,ETH,1,a,5,USDC,1,,,0,1,,,,,',
     '-2',
   ],
-  [
-    'ID (read-only),Parent ID (read-only),Date (UTC),Type,Tag,From Wallet (read-only),From Wallet ID,From Amount,From Currency,To Wallet (read-only),To Wallet ID,To Amount,To Currency,Fee Amount,Fee Currency,Net Worth Amount,Net Worth Currency,Fee Worth Amount,Fee Worth Currency,Net Value (read-only),Fee Value (read-only),Value Currency (read-only),Deleted,From Source (read-only),To Source (read-only),Negative Balances (read-only),Missing Rates (read-only),Missing Cost Basis (read-only),Synced To Accounting At (UTC read-only),TxSrc,TxDest,TxHash,Description',
-    'a,,@1,deposit,,,,,,w,1,2,ETH;3',
-    '2',
-  ],
+  [KOINLY_BULK, 'a,,@1,deposit,,,,,,w,1,2,ETH;3', '2'],
 ]
 
 function findExport(header: string) {
@@ -249,11 +245,26 @@ describe('rows of known exports', () => {
       `${ETHERSCAN.replaceAll('(ETH)', '(FTM)')}\n0x1,1,1793887500,@5,0xa,0xb,,2,0,1,0,1,1,,,`,
       'other-asset',
     ],
+    "the column that Koinly's bulk export has gained": [
+      `${KOINLY_BULK.replace('TxHash', 'TxHash,Method Name (read-only)')}\na,,@1,withdrawal,,w,1,2,ETH;3`,
+      '-2',
+    ],
+    "a later row of Trezor Suite's transaction, which may have been received": [TREZOR_SWAP, 'other-asset, refused'],
+    'a further recipient of a transaction that is not on Ethereum': [
+      `${TREZOR}\n1793887500,,,SENT,a,,,bc1q,,2,ETH,,`,
+      '-2',
+    ],
     'an unlisted type of another asset': [`${KRAKEN}\nL,R,@1,novelty,,c,DOT,1,0,0`, 'other-asset'],
   }
   for (const [name, [table, outcomes]] of Object.entries(cases)) {
     it(`are read with ${name}`, async () => assert.equal(await readOutcomes(table), outcomes))
   }
+
+  it("offer both directions for a later row of Trezor Suite's transaction", async () => {
+    const [file] = await readTable(TREZOR_SWAP)
+    assert.deepEqual(file?.sheets[0]?.others[1]?.remedy?.match(/=\w+/g), ['=in', '=out', '=skip'])
+    assert.equal(await readOutcomes(TREZOR_SWAP, { row: ['3=in'] }), 'other-asset, 7')
+  })
 
   it('cause a question if an inner call failed', async () => {
     const table = `${ETHERSCAN}\n0x1,1,1793887500,@5,0xa,0xb,,0,2,1,0,1,1,Error(1),Reverted,Swap`

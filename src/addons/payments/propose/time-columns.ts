@@ -1,0 +1,167 @@
+import { hasTimeOfDay, isDate, parseCellTime, parseTimeOfDay } from '../cells/dates.ts'
+import { findZoneInFileName, findZoneInText, parseZone } from '../cells/time-zones.ts'
+import { HEADERS, normalizeText } from '../cells/vocabulary.ts'
+import { type Column, findColumns, getColumnId, mostCellsMatch, requireColumn, splitList } from '../files/columns.ts'
+import { type Cell, SpreadsheetError, describeCell, formatCell } from '../files/grid.ts'
+import { MAX_TITLE_ROWS } from '../files/limits.ts'
+import { findKnownExport } from '../known-exports/known-exports.ts'
+import type { Mapping } from '../mapping/mapping.ts'
+import type { MappingDraft } from '../mapping/questions.ts'
+import { resolveTimeColumns } from '../mapping/read-times.ts'
+import { chooseColumn, removeDuplicateColumns } from './choose-column.ts'
+
+type TimeSettings = Pick<Mapping, 'time' | 'clock' | 'zoneColumn' | 'fileTimeZone'>
+
+const DATE_EXAMPLES = '2026-11-05 14:05 or 5 Nov 2026'
+
+/**
+ * Chooses a sheet's columns for the date, the time of day and the time zone. The user's `--time` takes precedence over the preset.
+ *
+ * @param preset - the mapping of a known export or a mapping file
+ * @throws {SpreadsheetError} if no column has dates
+ */
+export function proposeTimeColumns(draft: MappingDraft, preset: Mapping | undefined): TimeSettings {
+  const { columns, answers } = draft
+  const name = answers.time ?? preset?.time
+  if (preset === undefined && !columns.some(hasDates)) requireReadableTimes(draft)
+  const timeColumn = name === undefined ? findTimeColumn(draft) : requireColumn(columns, name)
+
+  // The preset's other time settings only apply if the user hasn't chosen a different time column.
+  const isPresetColumn = preset !== undefined && requireColumn(columns, preset.time) === timeColumn
+  const nameZone = findZoneInFileName(draft.fileName)
+  if (isPresetColumn && draft.origin === 'mapping file') {
+    // The saved zone may have come from the name of another file.
+    const isNameDecisive = nameZone !== undefined && !statesZone(draft, preset)
+    return {
+      time: preset.time,
+      clock: preset.clock,
+      zoneColumn: preset.zoneColumn,
+      fileTimeZone: isNameDecisive ? nameZone : (preset.fileTimeZone ?? findHeaderZone(timeColumn)),
+    }
+  }
+
+  const otherColumns = columns.filter((column) => column !== timeColumn)
+  const timeOfDayColumn = findTimeOfDayColumn(otherColumns, timeColumn)
+  const zoneColumn = isPresetColumn ? undefined : otherColumns.find(isZoneColumn)
+  const presetZone = isPresetColumn ? preset.fileTimeZone : undefined
+  const titleZone = zoneColumn === undefined ? (findTitleZone(draft) ?? nameZone) : undefined
+  return {
+    time: getColumnId(timeColumn, columns),
+    clock: timeOfDayColumn && getColumnId(timeOfDayColumn, columns),
+    zoneColumn: zoneColumn && getColumnId(zoneColumn, columns),
+    fileTimeZone: findHeaderZone(timeColumn) ?? findHeaderZone(timeOfDayColumn) ?? presetZone ?? titleZone,
+  }
+}
+
+/** Whether a sheet's content or layout determines its time zone. That takes precedence over the name of its file. */
+function statesZone(draft: MappingDraft, mapping: Mapping): boolean {
+  const { time, clock, zone } = resolveTimeColumns(draft, mapping)
+  if (zone !== undefined || findKnownExport(draft.grid)?.known.isUtc === true) return true
+  return (findHeaderZone(time) ?? findHeaderZone(clock) ?? findTitleZone(draft)) !== undefined
+}
+
+export function findHeaderZone(column: Column | undefined): string | undefined {
+  if (column === undefined) return undefined
+  const { zone, abbreviation } = findZoneInText(column.name) ?? {}
+  return zone === '+00:00' ? 'UTC' : (zone ?? abbreviation)
+}
+
+/** Finds a time zone in the rows above the header, as in "All times are in UTC". */
+function findTitleZone({ grid, headerRow }: MappingDraft): string | undefined {
+  const titles = grid.rows.slice(0, Math.max(0, headerRow)).flat().map(formatCell)
+  for (const title of titles) {
+    // A title with a year or a time states when the file was created, not which time zone its rows are in.
+    if (/\d{4}|\d:\d\d:/.test(title)) continue
+    const zone = findZoneInText(title)?.zone
+    if (zone !== undefined) return zone
+  }
+  return undefined
+}
+
+/** Matches the name that Windows gives a time zone, such as `Romance Standard Time`. */
+const WINDOWS_ZONE_NAME = /(?<=[\dM] )[A-Z][A-Za-z .()]{1,40} (?:Standard|Daylight|Summer) Time$/
+
+/**
+ * A header is recognized by the dates below it. So if no date can be read, the sheet seems to have no header, and the columns that
+ * the user specifies seem to be missing.
+ *
+ * @throws {SpreadsheetError} with the real cause
+ */
+function requireReadableTimes({ columns, headerRow, answers }: MappingDraft): void {
+  const cells = columns.flatMap((column) => column.cells.slice(0, MAX_TITLE_ROWS))
+  const withZoneName = cells.find(({ cell }) => {
+    const text = formatCell(cell)
+    return WINDOWS_ZONE_NAME.test(text) && isDate(text.replace(WINDOWS_ZONE_NAME, '').trim())
+  })
+  if (withZoneName !== undefined) {
+    const zoneName = WINDOWS_ZONE_NAME.exec(formatCell(withZoneName.cell))?.[0]
+    throw new SpreadsheetError(
+      `cannot read times that end in a Windows time zone name, such as "${zoneName}" in row ${withZoneName.row + 1}. ` +
+        'Remove that name in a copy of the file, and specify the zone with --timezone',
+    )
+  }
+
+  if (headerRow !== -1 || answers.time === undefined || findColumns(columns, answers.time).length > 0) return
+  const wantedNames = new Set(splitList(answers.time).map(normalizeText))
+  for (const column of columns) {
+    const headerIndex = column.cells.findIndex(({ cell }) => wantedNames.has(normalizeText(cell)))
+    const [header, example] = headerIndex === -1 ? [] : column.cells.slice(headerIndex)
+    if (header === undefined || example === undefined) continue
+    throw new SpreadsheetError(
+      `cannot read the times in "${formatCell(header.cell)}", such as ${describeCell(example)}. They must look like ${DATE_EXAMPLES}`,
+    )
+  }
+}
+
+function findTimeColumn(draft: MappingDraft): Column {
+  const dateColumns = draft.columns.filter(hasDates)
+  const hasSeveralRows = draft.columns.some(({ cells }) => cells.length > 1)
+  if (dateColumns.length === 0 && hasSeveralRows) {
+    throw new SpreadsheetError(`no column contains dates with a day, month and year, such as ${DATE_EXAMPLES}`)
+  }
+
+  let likely = dateColumns.filter(
+    (column) => !HEADERS.dueDate.test(column.normalizedName) && !mayBeInvoiceNumbers(column),
+  )
+  // If a sheet has both UTC and local times, UTC is better, because it needs no time zone.
+  if (likely.some(({ normalizedName }) => normalizedName.includes('utc'))) {
+    likely = likely.filter(({ normalizedName }) => !normalizedName.includes('local'))
+  }
+  const candidates = likely.length > 0 ? likely : dateColumns
+  return chooseColumn(removeDuplicateColumns(candidates, normalizeTime), 'time', draft)
+}
+
+function hasDates({ cells }: Column): boolean {
+  // Cells without digits are ignored, because labels of totals and names of accounts can appear between the dates.
+  const withDigits = cells.filter(({ cell }) => /\d/.test(formatCell(cell)))
+  if (!mostCellsMatch({ cells: withDigits }, isDate)) return false
+  const areOnlyTimesOfDay = withDigits.every(({ cell }) => parseTimeOfDay(cell) !== undefined)
+  return !areOnlyTimesOfDay
+}
+
+/** Whether a column probably contains invoice numbers, which can look like dates such as `20260131`. */
+function mayBeInvoiceNumbers(column: Column): boolean {
+  return !HEADERS.time.test(column.normalizedName) && mostCellsMatch(column, (cell) => /^\d+$/.test(formatCell(cell)))
+}
+
+/** Converts a time to a form in which the same time in two different formats compares as equal. */
+function normalizeTime(cell: Cell): string {
+  const { day, time = '' } = parseCellTime(cell, 'day-first') ?? {}
+  return day === undefined ? formatCell(cell) : `${day} ${time.slice(0, 8)}`
+}
+
+/** Finds a column with times of day, if the date column has none. The column right after the dates is preferred. */
+function findTimeOfDayColumn(columns: readonly Column[], dateColumn: Column): Column | undefined {
+  if (dateColumn.cells.some(({ cell }) => hasTimeOfDay(cell))) return undefined
+  const candidates = columns.filter((column) => mostCellsMatch(column, (cell) => parseTimeOfDay(cell) !== undefined))
+  return candidates.find(({ index }) => index === dateColumn.index + 1) ?? candidates[0]
+}
+
+function isZoneColumn(column: Column): boolean {
+  return HEADERS.zone.test(column.normalizedName) || mostCellsMatch(column, (cell) => isClearlyZone(formatCell(cell)))
+}
+
+/** Without a header to confirm it, a city or a number such as `+1` is not enough to indicate a time zone. */
+function isClearlyZone(text: string): boolean {
+  return /^[A-Z]{3}|[:/]/.test(text) && parseZone(text) !== undefined
+}
