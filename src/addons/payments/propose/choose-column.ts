@@ -58,6 +58,10 @@ export function isFeeColumn({ index, normalizedName }: Column, columns: readonly
   return isNameRepeated && leftNeighbor !== undefined && isFeeHeader(leftNeighbor.normalizedName)
 }
 
+export function areAdjacent(a: Column, b: Column): boolean {
+  return Math.abs(a.index - b.index) === 1
+}
+
 /** Returns the candidate that is closest to `target`. Of two equally close candidates, it returns the first. */
 export function findNearestColumn(candidates: readonly Column[], target: Column): Column | undefined {
   const getDistance = ({ index }: Column): number => Math.abs(index - target.index)

@@ -18,7 +18,7 @@ import type { OtherRow, PaymentSheet } from '../mapping/apply-mapping.ts'
 import type { AmountMapping, Mapping } from '../mapping/mapping.ts'
 import { type MappingDraft, createColumnQuestion } from '../mapping/questions.ts'
 import { findAmountInText, isMainAmount } from '../mapping/read-rows.ts'
-import { findNearestColumn, isFeeColumn } from './choose-column.ts'
+import { areAdjacent, findNearestColumn, isFeeColumn } from './choose-column.ts'
 
 // A row that buys LINK with ETH has LINK as its amount, but it is also a payment in ETH. That ETH is the "other side" of the trade.
 // This file detects rows whose other side is the base asset, which is the asset being valued, and applies the user's answer about
@@ -55,7 +55,8 @@ export function askAboutOtherSide(draft: MappingDraft, paymentSheet: PaymentShee
 
   // If the inferred column has no amount of the base asset at all, it may simply be the wrong one.
   const hasBaseAmounts = payments.length > 0 || others.some(({ asset }) => asset === base)
-  const isInferred = origin === 'proposal' && answers.amount === undefined && answers.otherSide === undefined
+  const isInferred =
+    origin === 'proposal' && [answers.amount, answers.asset, answers.otherSide].every((answer) => answer === undefined)
   if (isInferred && !hasBaseAmounts && isAsset(firstText, base)) {
     const numbers = listNumericColumns(first.row).filter(
       ({ normalizedName }) => !HEADERS.otherNumber.test(normalizedName),
@@ -70,7 +71,9 @@ export function askAboutOtherSide(draft: MappingDraft, paymentSheet: PaymentShee
       hasAmountInText(readCell(grid, row, column), base) ? column : listNumericColumns(row),
     ),
   )
-  const candidates = unreadColumns.filter((column) => mentionedAmounts.has(column) && hasAmounts(column))
+  const candidates = unreadColumns.filter(
+    (column) => mentionedAmounts.has(column) && hasAmounts(column) && !isMainQuantity(column, first, paymentSheet),
+  )
   const text =
     `${finding}. If it is the other side of a trade, choose the column with its amount. ` +
     `If the amount is already in ${base}, use --alias, and to decide single rows, use --row`
@@ -81,6 +84,18 @@ export function askAboutOtherSide(draft: MappingDraft, paymentSheet: PaymentShee
   )
   const ignoreAnswer = [...presetColumns.map(({ column }) => column), 'none'].join()
   questions.push({ ...question, answers: [...question.answers, ignoreAnswer] })
+}
+
+/**
+ * Whether a column has the quantities of the traded asset, because the user has chosen the trade's total as the amount. In
+ * `Coin, Amount, Price, Currency, Total`, each number is next to its asset.
+ */
+function isMainQuantity(column: Column, mention: Mention, { amounts }: PaymentSheet): boolean {
+  if (column === mention.column || areAdjacent(column, mention.column)) return false
+  return amounts.some(({ column: amount, asset }) => {
+    if (asset === undefined || areAdjacent(amount, asset)) return false
+    return areAdjacent(column, asset) && areAdjacent(amount, mention.column)
+  })
 }
 
 /**

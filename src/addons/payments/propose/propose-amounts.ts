@@ -1,13 +1,22 @@
 import { findOtherCurrency, findUnit, isAsset, mentionsAsset, mentionsMillisatoshis } from '../cells/assets.ts'
 import { parseAnyDecimal } from '../cells/decimals.ts'
 import { HEADERS, type Terms, isFeeHeader } from '../cells/vocabulary.ts'
-import { type Column, getColumnId, hasAmounts, isNonZero, mostCellsMatch, requireColumn } from '../files/columns.ts'
+import {
+  type Column,
+  findColumns,
+  getColumnId,
+  hasAmounts,
+  isNonZero,
+  mostCellsMatch,
+  requireColumn,
+  splitList,
+} from '../files/columns.ts'
 import { type Cell, formatCell } from '../files/grid.ts'
 import type { AmountMapping } from '../mapping/mapping.ts'
 import { type MappingDraft, createColumnQuestion } from '../mapping/questions.ts'
 import { isMainAmount } from '../mapping/read-rows.ts'
 import { chooseColumn, removeDuplicateColumns } from './choose-column.ts'
-import { findAssetColumn } from './propose-asset-column.ts'
+import { findAssetColumn, noteTradedCoin } from './propose-asset-column.ts'
 
 /**
  * Chooses a sheet's amount columns and their asset columns. The user's `--amount`, `--out`, `--asset` and `--unit` take
@@ -28,6 +37,8 @@ export function proposeAmounts(
   if (answers.amount !== undefined) chosen.push({ column: toColumnId(answers.amount) })
   if (answers.out !== undefined && answers.out !== 'none')
     chosen.push({ column: toColumnId(answers.out), direction: 'out' })
+
+  noteIgnoredColumns(draft, chosen)
 
   const presetAmounts = preset.map((amount) => ({ ...amount, column: toColumnId(amount.column) }))
   const defaults = preset.length > 0 ? presetAmounts : inferAmounts(draft, timeColumn, chosen.length > 0)
@@ -54,6 +65,10 @@ export function proposeAmounts(
     if (amount.direction === 'opposite') return amount
     const column = requireColumn(columns, amount.column)
     const asset = chooseAsset(amount, column)
+    const isAssetGiven = answers.asset !== undefined || draft.origin === 'mapping file'
+    if (asset !== undefined && isAssetGiven && amountColumns.length === 1) {
+      noteTradedCoin(column, requireColumn(columns, asset), draft)
+    }
     // If an outgoing column mostly has no minus signs, then a negative amount in it is a refund.
     const isReversed = amount.direction === 'out' && hasSeveralMainColumns && getNegativeShare(column) < 0.5
     return {
@@ -66,6 +81,17 @@ export function proposeAmounts(
   }
 
   return amounts.map(completeAmount)
+}
+
+/** A list in `--amount` or `--out` has one column for each sheet, but people expect the columns of one sheet to add up. */
+function noteIgnoredColumns({ columns, answers, cautions }: MappingDraft, chosen: readonly AmountMapping[]): void {
+  const chosenColumns = new Set(chosen.map(({ column }) => requireColumn(columns, column)))
+  for (const option of ['amount', 'out'] as const) {
+    const listed = splitList(answers[option] ?? '').flatMap((name) => findColumns(columns, name))
+    for (const { name } of new Set(listed.filter((column) => !chosenColumns.has(column)))) {
+      cautions.push(`--${option} selects one column per table, so "${name}" was left out`)
+    }
+  }
 }
 
 /**

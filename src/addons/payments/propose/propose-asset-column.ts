@@ -1,9 +1,10 @@
 import { isAsset, isCurrency, isQuotedIn, mentionsAsset } from '../cells/assets.ts'
 import { HEADERS } from '../cells/vocabulary.ts'
 import { type Column, hasCell, mostCellsMatch } from '../files/columns.ts'
-import { formatCell } from '../files/grid.ts'
-import type { MappingDraft } from '../mapping/questions.ts'
-import { chooseColumn, isFeeColumn, removeDuplicateColumns } from './choose-column.ts'
+import { describeCell, formatCell } from '../files/grid.ts'
+import { type MappingDraft, createColumnQuestion } from '../mapping/questions.ts'
+import { areAdjacent, chooseColumn, isFeeColumn, removeDuplicateColumns } from './choose-column.ts'
+import { findTradedCoin } from './trade-columns.ts'
 
 /** An amount column for which the matching asset column is needed. */
 interface AssetSearch {
@@ -46,7 +47,26 @@ export function findAssetColumn(search: AssetSearch, draft: MappingDraft): Colum
       ? narrowCandidates(search, byHeader, byHeaderWithBase)
       : possible.filter((column) => hasAssetContent(column, base))
   if (candidates.length === 0) return undefined
-  return chooseColumn(removeDuplicateColumns(candidates), 'asset', draft)
+
+  const distinct = removeDuplicateColumns(candidates)
+  const column = chooseColumn(distinct, 'asset', draft)
+  const isOnlyChoice = distinct.length === 1 && search.amountColumns.length <= 1
+  const traded = isOnlyChoice ? findTradedCoin(amount, column, draft) : undefined
+  if (traded !== undefined) {
+    const text =
+      `"${traded.column.name}" names another asset, for example ${describeCell(traded)}, so ${base} in "${column.name}" may only ` +
+      `be the currency of the price. Choose the column that says which asset "${amount.name}" is in`
+    draft.questions.push(createColumnQuestion({ option: 'asset', text }, [traded.column, column], draft))
+  }
+  return column
+}
+
+/** Adds a note if the user or a saved mapping has chosen an asset column that may only state the currency of a price. */
+export function noteTradedCoin(amount: Column, asset: Column, draft: MappingDraft): void {
+  const traded = findTradedCoin(amount, asset, draft)
+  if (traded === undefined) return
+  const finding = `"${traded.column.name}" says ${describeCell(traded)}`
+  draft.cautions.push(`"${amount.name}" was taken as ${draft.base}, although ${finding} (see --asset)`)
 }
 
 /**
@@ -63,7 +83,7 @@ function narrowCandidates(
   // `Sent Amount` and `Sent Currency`, for example, share a word.
   const amountWords = new Set(listHeaderWords(amount).filter((word) => word !== 'amount'))
   const withSharedWord = columns.filter((column) => listHeaderWords(column).some((word) => amountWords.has(word)))
-  const isAdjacent = ({ index }: Column): boolean => Math.abs(index - amount.index) === 1
+  const isAdjacent = (column: Column): boolean => areAdjacent(column, amount)
 
   if (amountColumns.length <= 1) {
     const remaining = withBase.length > 0 ? withBase : columns

@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import {
+  readOutcomes,
+  readQuestions,
+  readTable,
+  saveMapping,
+} from '../../../../helpers/addons/payments/payment-tables.ts'
+
+const TRADES = `Date,Side,Coin,Amount,Price,Currency,Total
+@1,Buy,LINK,50.5,0.005,ETH,0.2525
+@2,Sell,LINK,20.5,0.006,ETH,0.1230`
+
+const listChoices = async (...args: Parameters<typeof readQuestions>) =>
+  (await readQuestions(...args)).map(({ option, answers }) => `${option}: ${answers.join()}`)
+
+describe('trades of another coin that are priced in ether', () => {
+  it('lead to the right amounts in two questions', async () => {
+    assert.deepEqual(await listChoices(TRADES), ['asset: Coin,Currency'])
+    assert.deepEqual(await listChoices(TRADES, { asset: 'Coin' }), ['otherSide: Total,none'])
+    assert.equal(await readOutcomes(TRADES, { asset: 'Coin', otherSide: 'Total' }), '-0.2525, 0.123')
+  })
+
+  it("never offer the coin's quantity as an amount of ether", async () => {
+    assert.deepEqual(await listChoices(TRADES, { asset: 'Coin', amount: 'Total' }), ['otherSide: none'])
+  })
+
+  it('get a note if a saved mapping reads the quantities as ether', async () => {
+    const [file] = await readTable(TRADES, { mapping: await saveMapping(TRADES, { asset: 'Currency' }) })
+    assert.match(file?.sheets[0]?.cautions.join() ?? '', /--asset/)
+  })
+
+  const layouts = {
+    'Currency,Amount,Price,Coin': ['ETH,50.5,0.005,LINK', 'Coin,Currency'],
+    'Base,Quote,Amount,Price': ['LINK,ETH,50.5,0.005', 'Base,Quote'],
+    'Token,Amount,Currency,Total': ['Chainlink,50.5,ETH,0.2525', 'Token,Currency'],
+    'Pair,Amount,Price,Currency': ['LINK/ETH,50.5,0.005,ETH', 'Pair,Currency'],
+    'Coin,Currency,Amount,Price': ['ETH,USD,1.5,3000\n@2,LINK,ETH,50.5,0.005', 'Coin,Currency'],
+  }
+  for (const [header, [row, choices]] of Object.entries(layouts)) {
+    it(`cause a question with the columns ${header}`, async () => {
+      assert.deepEqual(await listChoices(`Date,${header}\n@1,${row}`), [`asset: ${choices}`])
+    })
+  }
+})
+
+describe('an amount of ether causes no question about its asset', () => {
+  const layouts = {
+    'Market,Currency,Amount,Price': 'SPOT,ETH,1.5,3000',
+    'Market,Coin,Amount,Price': 'NYSE,ETH,1.5,3000',
+    'Asset Type,Currency,Amount,Price': 'COIN,ETH,1.5,3000',
+    'Asset ID,Currency,Amount,Price': 'abc,ETH,1.5,3000',
+    'Pair,Currency,Amount,Price': 'LINK/ETH,ETH,1.5,0.005',
+    'Invoice currency,Currency,Amount,Rate': 'USDC,ETH,1.5,3000',
+    'Currency,Total,Coin,Amount': 'USDT,4500,ETH,1.5',
+    'Token,Amount,Currency': 'BAYC,1.5,ETH',
+  }
+  for (const [header, row] of Object.entries(layouts)) {
+    it(`with the columns ${header}`, async () =>
+      assert.equal(await readOutcomes(`Date,${header}\n@1,${row}`, { sent: 'none' }), '1.5'))
+  }
+
+  it("if the user has chosen the trade's total", async () => {
+    assert.equal(await readOutcomes(TRADES, { amount: 'Total', treat: ['buy=out', 'sell=in'] }), '-0.2525, 0.123')
+    const table = 'Date,Coin,Quantity,Price,Amount,Currency\n@1,LINK,50.5,0.005,0.2525,ETH'
+    assert.equal(await readOutcomes(table, { amount: 'Amount', sent: 'all' }), '-0.2525')
+  })
+})
