@@ -73,6 +73,16 @@ export const HEADERS = {
     compileTerms(`*fiat*, net worth, countervalue, counter value, *cost*, *kosten*, tax*, *steuer*, nonce, block*, id, *hash*,
     *status*, confirmations, *decimal*, no., =no, =no *, =* no, =* * no, nr, *number*, *nummer*, =#, =row`),
   transactionId: compileTerms('*hash*, =txid, =tx id, transaction id'),
+  /** Headers of other ids, which are unique only among the exports of one program. */
+  reference:
+    compileTerms(`=id, =ref, =reference, =order, =invoice, =rechnung, =beleg, rechnungs*, belegn*, bestell*, order id, order no,
+    order number, invoice id, invoice no, invoice number, payment id, trade id, *uuid`),
+  /** Headers of the columns that say who paid or was paid, besides `sender`, `recipient` and `address`. */
+  party:
+    compileTerms(`name, customer*, client*, buyer, payer, payee, employee*, contractor*, email, xpub, account id, user id, tx to,
+    kunde*, mitarbeiter*`),
+  /** Exceptions to `party`, such as labels that can change between two exports. */
+  notParty: compileTerms('account name, wallet name, method name, note*, status, amount, currency, total, value'),
 } as const
 
 /** Words in the cells of type, status and remark columns. */

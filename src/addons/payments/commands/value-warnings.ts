@@ -1,10 +1,13 @@
-/** Warns about the directions that `gossip-price value` has assumed for ambiguous words such as "payout". */
+/** Warns about what `gossip-price value` has assumed: the directions of words such as "payout", and which rows are duplicates. */
 
 import { printNote } from '../../../cli/output/terminal.ts'
 import { getDecimalPlaces } from '../cells/currencies.ts'
 import { formatGrouped, sumDecimals } from '../cells/money.ts'
-import type { Payment, PaymentSheet } from '../mapping/apply-mapping.ts'
+import type { DuplicateWarning, Payment, PaymentSheet } from '../mapping/apply-mapping.ts'
 import { type Guess, formatOption, quoteArgument } from '../mapping/questions.ts'
+import { formatRowKey } from '../mapping/row-overrides.ts'
+import type { PaymentFile } from '../read-files.ts'
+import { addSheetName } from '../summary.ts'
 
 /** A payment that is part of the total. With `--check`, payments have no value. */
 interface CountedPayment {
@@ -118,9 +121,8 @@ function createWarning(
       : `With both sides of the trades reversed, as in a table of NFT trades, it would be ${formatTotals(tradesReversed, pair)}. `
   const flag = formatOption(guess.option)
   const [inAnswer = '', outAnswer = ''] = guess.answers
-  const location = sheet.name === '' ? '' : `${sheet.name}: `
   const message =
-    `${location}${guess.text}. It was taken as ${DIRECTION_LABELS[guess.direction]}. ` +
+    `${addSheetName(guess.text, sheet)}. It was taken as ${DIRECTION_LABELS[guess.direction]}. ` +
     `Otherwise the total would be ${formatTotals(otherwise, pair)}. ${tradesSentence}` +
     `To settle this, pass ${flag} ${quoteArgument(inAnswer)} or ${flag} ${quoteArgument(outAnswer)}`
   return {
@@ -133,6 +135,27 @@ function createWarning(
     tradesReversed,
     flags: { in: [flag, inAnswer], out: [flag, outAnswer] },
   }
+}
+
+/** An entry of `warnings` in the JSON output. Its row numbers start at 1. */
+interface DuplicateWarningJson extends Pick<DuplicateWarning, 'code' | 'rows'> {
+  readonly message: string
+  readonly table: string
+}
+
+/** Prints each warning about rows that may or may not be duplicates to standard error, and returns the warnings for `--json`. */
+export function warnAboutDuplicates(files: readonly PaymentFile[]): readonly DuplicateWarningJson[] {
+  const warnings: DuplicateWarningJson[] = []
+  for (const sheet of files.flatMap(({ sheets }) => sheets)) {
+    for (const { code, text, rows } of sheet.duplicateWarnings ?? []) {
+      const rowKey = formatRowKey(rows[0] ?? 0, sheet)
+      const [skipFlag, countFlag] = ['skip', 'count'].map((treat) => `--row ${quoteArgument(`${rowKey}=${treat}`)}`)
+      const message = `${addSheetName(text, sheet)}. To settle a row, pass ${skipFlag} or ${countFlag}`
+      printNote(`Warning: ${message}`)
+      warnings.push({ code, message, table: sheet.name, rows: rows.map((row) => row + 1) })
+    }
+  }
+  return warnings
 }
 
 function negate(decimal: string): string {

@@ -19,7 +19,7 @@ import { checkLedger } from './value-check.ts'
 import { type ValueFlags, withPaymentFiles } from './value-inputs.ts'
 import { createGroupsJson, formatRowGroups } from './value-row-groups.ts'
 import type { PaymentPriceSource } from './value-source.ts'
-import { warnAboutGuesses } from './value-warnings.ts'
+import { warnAboutDuplicates, warnAboutGuesses } from './value-warnings.ts'
 
 export const HELP = `
 Reads CSV or Excel files with one payment per row, and writes copies with extra columns: a code that links the row to the proof,
@@ -79,12 +79,10 @@ function addMappingOptions(command: Command): void {
       createParser(PAYMENT_TIME_ZONE_DESCRIPTION, parsePaymentTimeZone),
     )
     .addOption(new Option('--rule <rule>', ruleHelp).choices(VALUATION_RULES).conflicts('check'))
-    .addOption(createListOption('--time <column>', 'header or letter of the column with the times'))
-    .addOption(createListOption('--amount <column>', 'header or letter of the column with the amounts'))
-    .addOption(
-      createListOption('--out <column>', 'header or letter of a separate column for outgoing amounts, or "none"'),
-    )
-    .addOption(createListOption('--asset <column>', 'header or letter of the column with the assets'))
+    .addOption(createColumnOption('--time', 'header or letter of the column with the times'))
+    .addOption(createColumnOption('--amount', 'header or letter of the column with the amounts'))
+    .addOption(createColumnOption('--out', 'header or letter of a separate column for outgoing amounts, or "none"'))
+    .addOption(createColumnOption('--asset', 'header or letter of the column with the assets'))
     .option('--unit <unit>', 'unit of the amounts, for example ETH or wei')
     .option(
       '--types <types>',
@@ -113,6 +111,13 @@ function addMappingOptions(command: Command): void {
     )
     .addOption(new Option('--dates <order>', 'order of day, month and year in dates').choices(DATE_ORDERS))
     .addOption(new Option('--decimal <mark>', 'decimal separator in amounts').choices(['point', 'comma']))
+}
+
+function createColumnOption(flag: string, help: string): Option {
+  const advice =
+    `It selects one column per table. If the tables have different headers, pass ${flag} once, and separate them with commas. ` +
+    'To value two columns of one table, run the command once for each'
+  return createListOption(`${flag} <column>`, help, advice)
 }
 
 /** Adds the options that select the prices and exchange rates. */
@@ -146,7 +151,7 @@ async function runValue(paths: readonly string[], flags: ValueFlags): Promise<vo
     const result = await valueFiles(opened, request)
     const outputFiles = await writeOutputFiles(opened, result, request)
     if (flags.json !== true) printSummary(result, outputFiles)
-    const warnings = warnAboutGuesses(result.valued.payments, result.pair)
+    const warnings = [...warnAboutGuesses(result.valued.payments, result.pair), ...warnAboutDuplicates(result.files)]
     if (flags.json === true) process.stdout.write(formatJsonLine({ ...toResultJson(result, outputFiles), warnings }))
     const hasUnpricedPayments = result.summary.refused.length > 0
     if (hasUnpricedPayments) process.exitCode = EXIT_CODES.failed

@@ -1,62 +1,149 @@
+import { formatList } from '../../../lib/text.ts'
+import { formatGrouped, sumDecimals } from '../cells/money.ts'
 import { HEADERS } from '../cells/vocabulary.ts'
-import { formatRowCells } from '../files/columns.ts'
-import { formatRowNumbers, isFilled } from '../files/grid.ts'
-import { type PaymentSheet, applyMapping } from './apply-mapping.ts'
+import { formatRowNumbers } from '../files/grid.ts'
+import { type DuplicateWarning, type Payment, type PaymentSheet, applyMapping } from './apply-mapping.ts'
 import type { RowOverride } from './mapping.ts'
+import { type ComparedSheet, findPossibleDuplicates } from './possible-duplicates.ts'
+import { type KeyedPayment, type Original, RepeatFinder, toKeyedPayment, toSecond } from './repeated-rows.ts'
+import { findIdColumns, readCell } from './row-identity.ts'
 import { isUserOverride } from './row-overrides.ts'
+
+/** The payments that may be duplicates, each with the name of the earlier sheet that may contain it. */
+type Doubts = ReadonlyMap<Payment, string>
+
+interface SheetWithoutRepeats extends ComparedSheet {
+  /** The rows that count, although an earlier row has the same time and amount. */
+  readonly similarRows: readonly number[]
+  readonly doubtfulSkips: Doubts
+}
 
 /**
  * Handles payments that appear more than once, which happens when the periods of two exports overlap.
  *
- * - A row that is identical to one in an earlier sheet is skipped.
+ * - A row that certainly repeats one in an earlier sheet is skipped. If it has neither a time of day nor an id, the user is warned.
  * - A row that is identical to one in the same sheet, including its transaction id, gets no price until the user decides.
- * - Any other row with the same time and amount as an earlier one is treated as a payment, and the user gets a note about it.
+ * - A row that an earlier sheet may contain in another form counts, and the user is warned.
+ * - Any other row with the same time and amount as an earlier one counts, and the user gets a note about it.
  */
 export function skipDuplicates(sheets: readonly PaymentSheet[]): readonly PaymentSheet[] {
   const allPayments = sheets.flatMap(({ payments }) => payments)
-  const paymentsByTime = Map.groupBy(allPayments, ({ timeMs }) => timeMs)
+  const paymentsBySecond = Map.groupBy(allPayments, toSecond)
+  const repeatFinder = new RepeatFinder()
   const seenTimesAndAmounts = new Set<string>()
-  const sheetsByRowKey = new Map<string, PaymentSheet>()
 
-  const results: PaymentSheet[] = []
-  for (const sheet of sheets) {
-    const idColumn = sheet.columns.find(({ normalizedName }) => HEADERS.transactionId.test(normalizedName))
-    const rowsDecidedByUser = new Set(sheet.mapping.rows.filter(isUserOverride).map(({ row }) => row - 1))
-    const overrides: RowOverride[] = []
-    const similarRows: number[] = []
+  const results = sheets.map((sheet): SheetWithoutRepeats => {
+    const simultaneous = sheet.payments.filter((payment) => paymentsBySecond.get(toSecond(payment))?.length !== 1)
+    const candidates = simultaneous.map((payment) => toKeyedPayment(sheet, payment))
+    const repeats = repeatFinder.addSheet(sheet, candidates)
+    const { refusals, similarRows } = checkRemainingRows(sheet, candidates, { repeats, seenTimesAndAmounts })
+    return {
+      sheet: applyDecisions(sheet, repeats, refusals),
+      repeated: [...repeats.values()],
+      similarRows,
+      doubtfulSkips: findDoubtfulSkips(sheet, repeats),
+    }
+  })
 
-    for (const { row, timeMs, amount, hasTime } of sheet.payments) {
-      const hasUniqueTime = paymentsByTime.get(timeMs)?.length === 1
-      if (hasUniqueTime) continue
+  const possibleDuplicates = findPossibleDuplicates(results)
+  return results.map((result) => addMessages(result, possibleDuplicates.get(result.sheet) ?? new Map()))
+}
 
-      const cells = sheet.grid.rows[row] ?? []
-      const timeAndAmount = `${timeMs} ${amount}`
-      const rowKey = `${timeAndAmount} ${formatRowCells(cells).join(' ').trim()}`
-      const earlierSheet = rowsDecidedByUser.has(row) ? undefined : sheetsByRowKey.get(rowKey)
-      if (earlierSheet !== undefined && earlierSheet !== sheet) {
-        overrides.push({ row: row + 1, treat: 'skip', reason: `also in ${earlierSheet.name}` })
-        continue
-      }
-      if (earlierSheet === sheet && idColumn !== undefined && isFilled(cells[idColumn.index])) {
-        const reason = `an earlier row is identical, including its "${idColumn.name}"`
-        overrides.push({ row: row + 1, treat: null, reason })
-        continue
-      }
+interface RowContext {
+  readonly repeats: ReadonlyMap<number, Original>
+  /** Those of the earlier sheets. This sheet's are added to it. */
+  readonly seenTimesAndAmounts: Set<string>
+}
 
-      // Equal amounts on the same day are common. So without a time of day, only completely identical rows are reported.
-      const isSimilar = hasTime ? seenTimesAndAmounts.has(timeAndAmount) : sheetsByRowKey.has(rowKey)
-      if (isSimilar) similarRows.push(row)
-      seenTimesAndAmounts.add(timeAndAmount)
-      sheetsByRowKey.set(rowKey, sheet)
+/** Finds the rows that no earlier sheet accounts for, but that resemble an earlier row. */
+function checkRemainingRows(
+  sheet: PaymentSheet,
+  candidates: readonly KeyedPayment[],
+  { repeats, seenTimesAndAmounts }: RowContext,
+): { readonly refusals: readonly RowOverride[]; readonly similarRows: readonly number[] } {
+  const idColumn = sheet.columns.find(({ normalizedName }) => HEADERS.transactionId.test(normalizedName))
+  const rowsDecidedByUser = new Set(sheet.mapping.rows.filter(isUserOverride).map(({ row }) => row - 1))
+  const seenRowKeys = new Set<string>()
+  const refusals: RowOverride[] = []
+  const similarRows: number[] = []
+
+  for (const { payment, rowKey } of candidates) {
+    const { row, timeMs, amount, hasTime } = payment
+    const isCopy = seenRowKeys.has(rowKey)
+    seenRowKeys.add(rowKey)
+    if (repeats.has(row)) continue
+
+    if (isCopy && idColumn !== undefined && readCell(sheet, row, idColumn) !== '' && !rowsDecidedByUser.has(row)) {
+      const reason = `an earlier row is identical, including its "${idColumn.name}"`
+      refusals.push({ row: row + 1, treat: null, reason })
+      continue
     }
 
-    if (similarRows.length > 0) {
-      sheet.cautions.push(
-        `counted, although an earlier row has the same time and amount: ${formatRowNumbers(similarRows)}`,
-      )
-    }
-    const mapping = { ...sheet.mapping, rows: [...sheet.mapping.rows, ...overrides] }
-    results.push(overrides.length === 0 ? sheet : applyMapping(sheet, mapping))
+    // Equal amounts on the same day are common. So without a time of day, only completely identical rows are reported.
+    const timeAndAmount = `${timeMs} ${amount}`
+    if (hasTime ? seenTimesAndAmounts.has(timeAndAmount) : isCopy) similarRows.push(row)
+    seenTimesAndAmounts.add(timeAndAmount)
   }
-  return results
+  return { refusals, similarRows }
+}
+
+function applyDecisions(
+  sheet: PaymentSheet,
+  repeats: ReadonlyMap<number, Original>,
+  refusals: readonly RowOverride[],
+): PaymentSheet {
+  if (repeats.size === 0 && refusals.length === 0) return sheet
+  const kept = sheet.mapping.rows.filter(({ row }) => !repeats.has(row - 1))
+  const skips = Array.from(repeats, ([row, original]): RowOverride => {
+    return { row: row + 1, treat: 'skip', reason: `also in ${original.sheet.name}` }
+  })
+  return applyMapping(sheet, { ...sheet.mapping, rows: [...kept, ...skips, ...refusals] })
+}
+
+/** With only a date and an amount, identical rows may well be different payments, such as the salaries of two employees. */
+function findDoubtfulSkips(sheet: PaymentSheet, repeats: ReadonlyMap<number, Original>): Doubts {
+  const doubts = new Map<Payment, string>()
+  for (const payment of sheet.payments) {
+    const original = repeats.get(payment.row)
+    if (original === undefined || payment.hasTime) continue
+    const hasId = findIdColumns(sheet).some((column) => readCell(sheet, payment.row, column) !== '')
+    if (!hasId) doubts.set(payment, original.sheet.name)
+  }
+  return doubts
+}
+
+function addMessages({ sheet, similarRows, doubtfulSkips }: SheetWithoutRepeats, possible: Doubts): PaymentSheet {
+  const duplicateWarnings: DuplicateWarning[] = []
+  if (possible.size > 0) {
+    const { rows, subject, otherSheets } = describeDoubts(possible, sheet)
+    const text =
+      `${subject} may be counted twice, because of equal amounts at about the same times in ${otherSheets}. ` +
+      "For each account, use only one kind of export, with periods that don't overlap"
+    duplicateWarnings.push({ code: 'possible-duplicates', text, rows })
+  }
+  if (doubtfulSkips.size > 0) {
+    const { rows, subject, otherSheets } = describeDoubts(doubtfulSkips, sheet)
+    const text =
+      `skipped ${subject} as identical to rows in ${otherSheets}. ` +
+      'Without a time of day or an id, such rows may be separate payments. If the tables share no payments, value them one by one'
+    duplicateWarnings.push({ code: 'skipped-duplicates', text, rows })
+  }
+
+  const warnedRows = new Set(Array.from(possible.keys(), ({ row }) => row))
+  const notedRows = similarRows.filter((row) => !warnedRows.has(row))
+  if (notedRows.length > 0) {
+    sheet.cautions.push(`counted, although an earlier row has the same time and amount: ${formatRowNumbers(notedRows)}`)
+  }
+  return { ...sheet, duplicateWarnings }
+}
+
+function describeDoubts(
+  doubts: Doubts,
+  { base }: PaymentSheet,
+): { readonly rows: readonly number[]; readonly subject: string; readonly otherSheets: string } {
+  const payments = [...doubts.keys()]
+  const rows = payments.map(({ row }) => row).toSorted((a, b) => a - b)
+  const sum = formatGrouped(sumDecimals(payments.map(({ amount }) => amount)))
+  const otherSheets = formatList([...new Set(doubts.values())])
+  return { rows, subject: `${formatRowNumbers(rows)} (${sum} ${base})`, otherSheets }
 }

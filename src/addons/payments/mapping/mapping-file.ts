@@ -125,7 +125,7 @@ function findHeaderRowNumber({ header, headerRow, time, amounts }: Mapping, grid
 }
 
 /** Anything after an `@` is ignored, because Etherscan puts the current price in a header: `CurrentValue @ $3021/Eth`. */
-function getHeaderKey(names: readonly string[]): string {
+export function getHeaderKey(names: readonly string[]): string {
   return names.map((name) => normalizeText(name).replace(/@.*/, '')).join('\n')
 }
 

@@ -19,7 +19,7 @@ import { QuestionError } from '../mapping/questions.ts'
 import { createMappingFile } from '../read-files.ts'
 import { type OpenedPayments, type ValueRequest, openPayments, valueFiles } from '../value-files.ts'
 import { clearQuestions, readQuestionAnswers, replaceFlagsWithLabels, showQuestions } from './questions-view.ts'
-import { createReview } from './review-view.ts'
+import { createReview, listDuplicateWarnings } from './review-view.ts'
 import { createSampleCsv } from './sample-file.ts'
 
 /** The fields of `/v1/network` that the page needs. */
@@ -234,16 +234,16 @@ async function valueReviewedPayments(payments: OpenedPayments): Promise<ShowOutc
   }
 
   const unpricedRowMessages = summary.refused.map(createUnpricedRowMessage)
+  const duplicateWarnings = payments.files.flatMap(({ sheets }) => sheets).flatMap(listDuplicateWarnings)
+  const warnings: Content[] = duplicateWarnings.map((text) => el('span', { class: 'bad' }, text))
+  if (unpricedRowMessages.length > 0) {
+    warnings.push('This total leaves out the following rows, which have no price:', ...unpricedRowMessages)
+  }
   return () => {
     const details = [summary.proof, summary.counts, ...valued.notes].map(toSentence).join(' ')
     const total = el('strong', {}, summary.value)
     const downloads = el('span', { class: 'actions' }, links)
-    if (unpricedRowMessages.length === 0) {
-      showResult('good', total, details, downloads)
-    } else {
-      const warning = 'This total leaves out the following rows, which have no price:'
-      showResult('bad', total, warning, ...unpricedRowMessages, details, downloads)
-    }
+    showResult(warnings.length === 0 ? 'good' : 'bad', total, ...warnings, details, downloads)
     confirmButton.classList.remove('primary')
     result.scrollIntoView({ block: 'nearest' })
   }

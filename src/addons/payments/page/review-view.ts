@@ -4,7 +4,7 @@ import { matchAsset } from '../cells/assets.ts'
 import { formatGrouped } from '../cells/money.ts'
 import { formatRowCells } from '../files/columns.ts'
 import { formatRowNumbers } from '../files/grid.ts'
-import type { PaymentSheet } from '../mapping/apply-mapping.ts'
+import { type PaymentSheet, UNKNOWN_DIRECTION } from '../mapping/apply-mapping.ts'
 import {
   type Mapping,
   OVERRIDE_AMOUNT_PATTERN,
@@ -13,8 +13,9 @@ import {
   isOverrideTime,
 } from '../mapping/mapping.ts'
 import { type RowGroup, changeTreatment, groupRows, overrideRows } from '../mapping/review.ts'
+import { describeUnvaluedColumns } from '../mapping/unvalued-columns.ts'
 import type { PaymentFile } from '../read-files.ts'
-import { describeSheet, describeUnreadSheets, listSheetCautions } from '../summary.ts'
+import { addSheetName, describeSheet, describeUnreadSheets, listSheetCautions } from '../summary.ts'
 import { replaceFlagsWithLabels } from './questions-view.ts'
 
 /** Called with a sheet's new mapping after the user has changed it. */
@@ -53,7 +54,9 @@ export function createReview(files: readonly PaymentFile[], onChange: MappingLis
 
 function createSheetReview(sheet: PaymentSheet, onChange: MappingListener): HTMLElement {
   const facts = describeSheet(sheet).map((text) => el('li', { class: 'soft' }, toPageSentence(text)))
-  const cautions = listSheetCautions(sheet).map((text) => el('li', {}, toPageSentence(text)))
+  const cautions = [...listSheetCautions(sheet), ...describeUnvaluedColumns(sheet)].map((text) =>
+    el('li', {}, toPageSentence(text)),
+  )
   const header = el(
     'tr',
     {},
@@ -68,9 +71,16 @@ function createSheetReview(sheet: PaymentSheet, onChange: MappingListener): HTML
     { class: 'table-review' },
     sheet.name !== '' && el('h3', {}, sheet.name),
     el('ul', {}, facts, cautions),
+    listDuplicateWarnings(sheet).map((text) => el('p', { class: 'bad' }, text)),
     el('table', {}, el('thead', {}, header), el('tbody', {}, rows)),
     createOverrideForm(sheet, onChange),
   )
+}
+
+/** Explains which of a sheet's rows may or may not be duplicates, and how to settle them on the page. */
+export function listDuplicateWarnings(sheet: PaymentSheet): readonly string[] {
+  const advice = 'To settle a row, use “Correct a single row” in its table.'
+  return (sheet.duplicateWarnings ?? []).map(({ text }) => `${addSheetName(text, sheet)}. ${advice}`)
 }
 
 function toPageSentence(message: string): string {
@@ -145,7 +155,9 @@ function createOverrideForm(sheet: PaymentSheet, onChange: MappingListener): HTM
     // Users see row numbers that start at 1.
     value: firstUndecided && firstUndecided.row + 1,
   })
-  const treatmentDropdown = el('select', {}, [
+  const treatmentDropdown = el('select', { required: true }, [
+    // Such a row's type may give the wrong sign, so nothing is preselected.
+    unpricedRows.some(({ reason }) => reason === UNKNOWN_DIRECTION) && el('option', { value: '' }, 'Choose…'),
     el('option', { value: COUNT_ROW_KEYWORD }, 'According to its type'),
     listTreatmentChoices().map(([value, label]) => el('option', { value }, label)),
   ])

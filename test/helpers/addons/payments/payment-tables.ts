@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import type { PaymentSheet } from '../../../../src/addons/payments/mapping/apply-mapping.ts'
 import { formatMappingFile, parseMappingFile } from '../../../../src/addons/payments/mapping/mapping-file.ts'
 import { type Answers, type Question, QuestionError } from '../../../../src/addons/payments/mapping/questions.ts'
 import { type PaymentFile, createMappingFile, readPaymentFiles } from '../../../../src/addons/payments/read-files.ts'
@@ -11,12 +12,16 @@ interface ReadOptions extends Answers {
   readonly mapping?: string
 }
 
+function toBytes(table: string): Uint8Array {
+  return Buffer.from(table.replace(/@(\d)/g, '2026-11-0$1T14:05:00Z'))
+}
+
 /** Reads a table in which `@1` to `@9` stand for 14:05 UTC on that day of November 2026. */
 export function readTable(
   content: string | Uint8Array,
   { name = 'a.csv', mapping, ...answers }: ReadOptions = {},
 ): Promise<readonly PaymentFile[]> {
-  const bytes = typeof content === 'string' ? Buffer.from(content.replace(/@(\d)/g, '2026-11-0$1T14:05:00Z')) : content
+  const bytes = typeof content === 'string' ? toBytes(content) : content
   const mappingFile = mapping === undefined ? undefined : parseMappingFile('mapping.json', mapping)
   return readPaymentFiles([{ name, bytes }], { base: 'ETH', nowMs: NOW, answers, mappingFile })
 }
@@ -37,4 +42,11 @@ export async function readQuestions(content: string | Uint8Array, options?: Read
 /** Returns the text that `--save-mapping` would write. */
 export async function saveMapping(content: string | Uint8Array, options?: ReadOptions): Promise<string> {
   return formatMappingFile(createMappingFile(await readTable(content, options)))
+}
+
+/** Reads several tables together, as the files `a.csv`, `b.csv` and so on. Times without a zone are in UTC. */
+export async function readTables(contents: readonly string[], answers: Answers = {}): Promise<readonly PaymentSheet[]> {
+  const inputs = contents.map((content, index) => ({ name: `${'abcdef'[index]}.csv`, bytes: toBytes(content) }))
+  const files = await readPaymentFiles(inputs, { base: 'ETH', nowMs: NOW, answers: { timezone: 'UTC', ...answers } })
+  return files.flatMap(({ sheets }) => sheets)
 }

@@ -114,6 +114,31 @@ it('value --check warns about an assumed direction', async (t) => {
   assert.ok(stderr.includes(warning.message))
 })
 
+it('value prints what can change the total on separate lines after it, and keeps it in the notes of --json', async (t) => {
+  const directory = await temporaryDirectory(t)
+  const { url } = await serveFiles(t, createArchiveFiles(createSampleDays({ first: FIRST_DAY, count: 3 })))
+  await writeFile(join(directory, 'shop.csv'), `Date (UTC),Order,ETH,Tip\n${DAY} 10:05,1007,2,0.1`)
+  await writeFile(join(directory, 'my wallet.csv'), `Date (UTC),ETH\n${DAY} 10:07,2\n${DAY} 15:00,-0.5`)
+  const value = (...flags: readonly string[]) =>
+    runCli(['value', 'shop.csv', 'my wallet.csv', '--url', url, ...TRUST, ...flags], { directory })
+
+  const { exitCode, stdout, stderr } = await value()
+  const lines = stdout.split('\n')
+  const findLine = (text: string) => lines.findIndex((line) => line.includes(text))
+  assert.equal(exitCode, 0)
+  assert.ok(findLine('3.5 ETH') < findLine('--sent all') && findLine('--sent all') < findLine('"Tip"'))
+
+  const { notes, warnings } = JSON.parse((await value('--json')).stdout)
+  const [{ message, ...warning }] = warnings
+  assert.ok(notes.some((note: string) => note.includes('"Tip"')))
+  assert.deepEqual([warning, warnings.length], [{ code: 'possible-duplicates', table: 'my wallet.csv', rows: [2] }, 1])
+  assert.ok(stderr.includes(message))
+
+  const [, skipEntry = ''] = /--row "(.+?=skip)"/.exec(message) ?? []
+  const settled = JSON.parse((await value('--json', '--row', skipEntry)).stdout)
+  assert.deepEqual([settled.amount, settled.warnings], ['1.5', []])
+})
+
 const NFT_TRADES = {
   name: 'nfts.csv',
   text: `Date (UTC),Type,Amount,Asset\n${DAY} 10:05,Buy,1,ETH\n${DAY} 11:05,Sell,3,ETH\n${DAY} 12:05,Payouts,0.5,ETH`,

@@ -1,0 +1,126 @@
+import { getOrInsert } from '../../../lib/memoize.ts'
+import { formatRowCells } from '../files/columns.ts'
+import type { Payment, PaymentSheet } from './apply-mapping.ts'
+import { type TransactionReader, createTransactionReader, readCell } from './row-identity.ts'
+import { isUserOverride } from './row-overrides.ts'
+
+/** A row that a later sheet may repeat. */
+export interface Original {
+  readonly sheet: PaymentSheet
+  readonly row: number
+}
+
+export interface KeyedPayment {
+  readonly payment: Payment
+  /** Equal for identical rows. */
+  readonly rowKey: string
+}
+
+export function toKeyedPayment(sheet: PaymentSheet, payment: Payment): KeyedPayment {
+  return { payment, rowKey: `${payment.timeMs} ${payment.amount} ${joinCells(sheet, payment.row)}` }
+}
+
+function joinCells({ grid }: PaymentSheet, row: number): string {
+  return formatRowCells(grid.rows[row]).join(' ').trim()
+}
+
+/** Times are compared without fractions of a second, which some programs have added to their exports. */
+export function toSecond({ timeMs }: Payment): number {
+  return Math.floor(timeMs / 1_000)
+}
+
+/**
+ * Finds the rows that certainly repeat a row of an earlier sheet: those that are identical to it, and those that describe the same
+ * transaction in two exports of a known program. Each earlier row accounts for only one row of a sheet, because two fills of an
+ * order can be identical.
+ */
+export class RepeatFinder {
+  readonly #originalsByKey = new Map<string, Original[]>()
+  /** The rows of known exports that were refused or overridden, by their transaction and amounts. */
+  readonly #overriddenByKey = new Map<string, Original[]>()
+
+  /**
+   * Compares a sheet with those that were added before it.
+   *
+   * @returns the original of each repeated row, except for the rows that the user has overridden
+   */
+  addSheet(sheet: PaymentSheet, payments: readonly KeyedPayment[]): ReadonlyMap<number, Original> {
+    const transactions = createTransactionReader(sheet)
+    const paymentRepeats = this.#addPayments(sheet, payments, transactions)
+    const refusalRepeats = transactions === undefined ? [] : this.#addOverriddenRows(sheet, transactions)
+    return new Map([...paymentRepeats, ...refusalRepeats])
+  }
+
+  #addPayments(
+    sheet: PaymentSheet,
+    payments: readonly KeyedPayment[],
+    transactions: TransactionReader | undefined,
+  ): ReadonlyMap<number, Original> {
+    const userOverrides = sheet.mapping.rows.filter(isUserOverride)
+    const overriddenRows = new Set(userOverrides.map(({ row }) => row - 1))
+    const takeOriginal = createOriginalTaker(this.#originalsByKey)
+    const repeats = new Map<number, Original>()
+    const additions: { readonly row: number; readonly keys: readonly string[] }[] = []
+    for (const { payment, rowKey } of payments) {
+      const { row, amount } = payment
+      const keys = [rowKey]
+      if (transactions !== undefined) keys.push(`${toSecond(payment)} ${amount}\n${transactions.readKey(row)}`)
+      const original = takeOriginal(keys)
+      if (original === undefined || overriddenRows.has(row)) additions.push({ row, keys })
+      else repeats.set(row, original)
+    }
+
+    // If the user has skipped an extra copy of a payment, a later sheet's extra copy is a repeat too.
+    const skippedRows = userOverrides.filter(({ treat }) => treat === 'skip').map(({ row }) => row - 1)
+    if (skippedRows.length > 0) {
+      const keysByCells = new Map(additions.map(({ row, keys }) => [joinCells(sheet, row), keys]))
+      for (const row of skippedRows) additions.push({ row, keys: keysByCells.get(joinCells(sheet, row)) ?? [] })
+    }
+
+    for (const { row, keys } of additions) {
+      const original = { sheet, row }
+      for (const key of keys) getOrInsert(this.#originalsByKey, key, () => []).push(original)
+    }
+    return repeats
+  }
+
+  /** A refused row has no time or sign yet. If two exports both refused it, the user would decide it twice, and count it twice. */
+  #addOverriddenRows(sheet: PaymentSheet, transactions: TransactionReader): ReadonlyMap<number, Original> {
+    const takeOriginal = createOriginalTaker(this.#overriddenByKey)
+    const repeats = new Map<number, Original>()
+    const additions: { readonly row: number; readonly key: string }[] = []
+    for (const override of sheet.mapping.rows) {
+      const row = override.row - 1
+      const id = transactions.readId(row)
+      if (id === undefined) continue
+      const key = [id, ...sheet.amounts.map(({ column }) => readCell(sheet, row, column))].join('\n')
+      const original = takeOriginal([key])
+      if (original !== undefined && override.treat === null) repeats.set(row, original)
+      else additions.push({ row, key })
+    }
+
+    for (const { row, key } of additions) getOrInsert(this.#overriddenByKey, key, () => []).push({ sheet, row })
+    return repeats
+  }
+}
+
+/** Returns a function that finds an original under the first key that still has one. It never returns the same original twice. */
+function createOriginalTaker(
+  originalsByKey: ReadonlyMap<string, readonly Original[]>,
+): (keys: readonly string[]) => Original | undefined {
+  const taken = new Set<Original>()
+  const remainingByKey = new Map<string, IteratorObject<Original, undefined>>()
+  return (keys) => {
+    for (const key of keys) {
+      const originals = originalsByKey.get(key)
+      if (originals === undefined) continue
+      // An array's iterator continues where the previous loop left it.
+      for (const original of getOrInsert(remainingByKey, key, () => originals.values())) {
+        if (taken.has(original)) continue
+        taken.add(original)
+        return original
+      }
+    }
+    return undefined
+  }
+}
