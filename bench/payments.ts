@@ -11,6 +11,8 @@ import type { Workbench } from './workbench.ts'
 
 const PAYMENTS = 10_000
 const DAYS = 360
+/** Equal amounts in several files are the worst case for the search for duplicates. */
+const FILES_WITH_EQUAL_AMOUNTS = 10
 /** Each version runs the command this many times, and its lowest usage is reported. */
 const RUNS = 4
 
@@ -32,7 +34,7 @@ export async function measurePayments(workbench: Workbench): Promise<Measurement
     for (const [extension, content] of Object.entries(contentByExtension)) {
       const file = join(directory, `payments.${extension}`)
       writeFileSync(file, content)
-      const usages = await measureBestRuns(workbench.versions, file, server.url)
+      const usages = await measureBestRuns(workbench.versions, [file], server.url)
       measurements.push(
         {
           name: `CPU time, ${extension}`,
@@ -43,6 +45,14 @@ export async function measurePayments(workbench: Workbench): Promise<Measurement
         { name: `peak memory, ${extension}`, unit: 'MB', values: usages.map(({ peakMemoryMb }) => peakMemoryMb) },
       )
     }
+
+    const usages = await measureBestRuns(workbench.versions, writeFilesWithEqualAmounts(directory), server.url)
+    measurements.push({
+      name: 'CPU time, equal amounts',
+      unit: 'CPU s',
+      values: usages.map(({ cpuMs }) => cpuMs / 1_000),
+      note: `${FILES_WITH_EQUAL_AMOUNTS} files with ${PAYMENTS.toLocaleString('en')} payments each`,
+    })
   } finally {
     await server.close()
   }
@@ -50,11 +60,15 @@ export async function measurePayments(workbench: Workbench): Promise<Measurement
 }
 
 /** Returns each version's lowest usage. The versions alternate, so that other load on the machine affects them equally. */
-async function measureBestRuns(versions: readonly Version[], file: string, nodeUrl: string): Promise<readonly Usage[]> {
+async function measureBestRuns(
+  versions: readonly Version[],
+  files: readonly string[],
+  nodeUrl: string,
+): Promise<readonly Usage[]> {
   const results = versions.map((version) => ({ version, cpuMs: Infinity, peakMemoryMb: Infinity }))
   for (let run = 0; run < RUNS; run++) {
     for (const best of results) {
-      const usage = await runValueCommand(best.version, file, nodeUrl)
+      const usage = await runValueCommand(best.version, files, nodeUrl)
       best.cpuMs = Math.min(best.cpuMs, usage.cpuMs)
       best.peakMemoryMb = Math.min(best.peakMemoryMb, usage.peakMemoryMb)
     }
@@ -75,12 +89,27 @@ function createSampleRows(): Cell[][] {
   return [['Date', 'Client', 'Note', 'Amount', 'Coin', 'Status'], ...rows]
 }
 
+/** Writes the exports of several shops that sell at the same fixed price on the same day, and returns their paths. */
+function writeFilesWithEqualAmounts(directory: string): readonly string[] {
+  const startMs = (Math.floor(Date.now() / DAY_MS) - 3) * DAY_MS
+  return Array.from({ length: FILES_WITH_EQUAL_AMOUNTS }, (_, shop) => {
+    const lines = ['Date,Order,ETH']
+    for (let index = 0; index < PAYMENTS; index++) {
+      const time = new Date(startMs + 1_000 * (8 * index + shop + 1))
+      lines.push(`${formatCsvCell(time)},${(shop + 1) * PAYMENTS + index},0.05`)
+    }
+    const file = join(directory, `shop-${shop}.csv`)
+    writeFileSync(file, lines.join('\n'))
+    return file
+  })
+}
+
 function formatCsvCell(cell: Cell): string {
   if (cell instanceof Date) return cell.toISOString().slice(0, 'YYYY-MM-DDTHH:MM:SS'.length)
   return String(cell)
 }
 
-function runValueCommand(version: Version, file: string, nodeUrl: string): Promise<Usage> {
+function runValueCommand(version: Version, files: readonly string[], nodeUrl: string): Promise<Usage> {
   const signers = testSigners(4).map(({ address }) => address)
   return measureCommand(version, [
     'value',
@@ -88,6 +117,6 @@ function runValueCommand(version: Version, file: string, nodeUrl: string): Promi
     `--url=${nodeUrl}`,
     `--network=${statement().network}`,
     `--signers=${signers.join()}`,
-    file,
+    ...files,
   ])
 }
