@@ -2,7 +2,7 @@ import { DAY_MS } from '../../lib/time.ts'
 import type { StatementId } from '../../protocol/statement.ts'
 import type { PriceRow } from './price-rows.ts'
 
-/** How long a node keeps written rows in case the database loses them, counted back from the newest row. */
+/** How long a node keeps written rows in case the database loses them. While it writes no new rows, none expire. */
 export const ROW_RETENTION_MS = 14 * DAY_MS
 
 /**

@@ -69,7 +69,7 @@ export class NodeDisk {
       )
     }
 
-    this.pendingRows = createPendingRowStore(this.#database, throttleWarnings(components))
+    this.pendingRows = createPendingRowStore(this.#database, throttleWarnings(components), this.#clock)
     this.peers = createPeerStore(this.#database)
     this.peerClaims = createPeerClaimStore(this.#database)
     this.quorums = new QuorumChangeStore(this.#database)

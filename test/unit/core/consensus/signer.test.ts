@@ -235,6 +235,14 @@ describe('Signer: incomplete signing history', () => {
     assert.equal(signer.findObjection(id, proposed), undefined)
   })
 
+  it('points to the repair only if the history was created with a clock that was far ahead', () => {
+    const getMessage = (aheadMs: number) =>
+      createSigner({ completeFromMs: OBSERVED_AT + aheadMs }).signer.findObjection(id, proposed)?.message ??
+      assert.fail()
+    assert.match(getMessage(100 * INTERVAL_MS), /wrong-clock\.md/)
+    assert.doesNotMatch(getMessage(10_000), /wrong-clock\.md/)
+  })
+
   it('still refuses rounds that had already begun after the clock is set forward', async () => {
     const clock = new ManualClock({ wallMs: 60_000 })
     const { signer } = createSigner({ clock, completeFromMs: 70_000 })

@@ -175,6 +175,19 @@ describe('rows that a database has lost', () => {
     })
   }
 
+  it('are found once the clock is corrected, if they were lost while it was a month ahead', async () => {
+    const node = createNode(old)
+    node.writer.start()
+    await node.clock.advance(1_000)
+    node.clock.jumpWall(30 * DAY_MS)
+    lose(node, old)
+    node.table.server = '0x02'
+    await node.clock.advance(POLL_INTERVAL_MS + 1_000)
+    node.clock.jumpWall(-30 * DAY_MS)
+    await node.clock.advance(POLL_INTERVAL_MS + 1_000)
+    assert.deepEqual(sortIds(node.table.writes.flat()), sortIds(getRowIds(old)))
+  })
+
   it('are found in the recent rounds after the clock was set back', async () => {
     const node = createNode([recent])
     node.clock.jumpWall(DAY_MS / 4)

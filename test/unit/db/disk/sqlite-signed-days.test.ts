@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { gunzipSync } from 'node:zlib'
 import { NodeDisk } from '../../../../src/db/disk/node-disk.ts'
-import { createDaySigningHistory } from '../../../../src/db/disk/sqlite-signed-days.ts'
+import { createDayBackup, createDaySigningHistory } from '../../../../src/db/disk/sqlite-signed-days.ts'
 import { SqliteDatabase } from '../../../../src/db/disk/sqlite.ts'
-import type { CompactDay, UnsignedDay } from '../../../../src/protocol/days/day-record.ts'
+import type { CompactDay, DayNumber, UnsignedDay } from '../../../../src/protocol/days/day-record.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { signDay, signDayChain } from '../../../helpers/protocol/signed-days.ts'
 import { alice } from '../../../helpers/protocol/statements.ts'
@@ -53,9 +53,17 @@ describe('the signing history of days', () => {
     const database = new SqliteDatabase(':memory:')
     const history = createDaySigningHistory(database, KEY)
     for (const day of DAYS.slice(0, 20)) history.save(day)
-    const { record, rounds } = DAYS[50] ?? assert.fail()
-    history.save(signDay(record.day, rounds))
+    for (const { record, rounds } of DAYS.slice(50, 66)) history.save(signDay(record.day, rounds, { signers: [] }))
     assert.equal(countLists(database), 0)
+  })
+
+  it('keeps the list of a new record although the key has signed a day in the future', () => {
+    const history = createDaySigningHistory(new SqliteDatabase(':memory:'), KEY)
+    const { record, rounds } = DAYS[50] ?? assert.fail()
+    const today = DAYS[20] ?? assert.fail()
+    history.save(signDay(record.day, rounds))
+    history.save(today)
+    assert.deepEqual(history.load().get(today.record.day)?.historyDays, today.historyDays)
   })
 
   it('leaves the records of other networks alone', () => {
@@ -88,4 +96,35 @@ describe('the signing history of days', () => {
       assert.equal(after.ino, before.ino)
     })
   }
+})
+
+describe('the copies of complete days', () => {
+  const listDays = (first: number, count: number): DayNumber[] =>
+    Array.from({ length: count }, (_, index) => (first + index) as DayNumber)
+
+  it('are limited to the newest 14', () => {
+    const copies = createDayBackup(new SqliteDatabase(':memory:'), KEY.network)
+    for (const day of listDays(FIRST_DAY, 15)) copies.save(day, {})
+    assert.deepEqual(copies.listDays(), listDays(FIRST_DAY + 1, 14))
+  })
+
+  it('are kept although a record is in the future', () => {
+    const copies = createDayBackup(new SqliteDatabase(':memory:'), KEY.network)
+    const futureDay = FIRST_DAY + 30
+    for (const day of [FIRST_DAY, futureDay, FIRST_DAY + 1]) copies.save(day as DayNumber, {})
+    assert.deepEqual(copies.listDays(), [FIRST_DAY, FIRST_DAY + 1, futureDay])
+  })
+
+  it('are separate for each network', () => {
+    const database = new SqliteDatabase(':memory:')
+    const [copies, otherCopies] = [createDayBackup(database, KEY.network), createDayBackup(database, 'other')]
+    const day = FIRST_DAY as DayNumber
+    otherCopies.save(day, { network: 'other' })
+    assert.equal(copies.find(day), undefined)
+
+    for (const laterDay of listDays(FIRST_DAY + 1, 15)) copies.save(laterDay, {})
+    otherCopies.save(day, { network: 'other' })
+    copies.save((FIRST_DAY + 16) as DayNumber, {})
+    assert.deepEqual(otherCopies.listDays(), [day])
+  })
 })
