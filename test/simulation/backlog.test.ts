@@ -20,13 +20,13 @@ for (const [tables, restarted] of [
     const processes = new Map<number, NodeProcess>()
     network.onJoined = (process) => processes.set(process.machine.index, process)
     network.start(0, 1, 2, 3)
-    await network.runUntil(1, 50)
+    await network.runUntil({ round: 1, seconds: 50 })
 
     for (const database of network.databases) database.isUp = false
-    await network.runUntil(OUTAGE_ROUNDS, 50)
+    await network.runUntil({ round: OUTAGE_ROUNDS, seconds: 50 })
     network.kill(...restarted)
     network.start(...restarted)
-    await network.runUntil(OUTAGE_ROUNDS + 1, 10)
+    await network.runUntil({ round: OUTAGE_ROUNDS + 1, seconds: 10 })
     const waitingIds = [...network.getMachine(0).disk.image.outbox.keys()]
     assert.ok(waitingIds.length > 2 * MAX_SCHEDULED_ROWS, `only ${waitingIds.length} rows are waiting`)
     for (const { engine } of processes.values()) {
@@ -36,12 +36,12 @@ for (const [tables, restarted] of [
 
     // Slow writes give the nodes many opportunities to report a round too early.
     for (const database of network.databases) Object.assign(database, { isUp: true, maxExtraLatencyMs: 3_000 })
-    await network.runUntil(OUTAGE_ROUNDS + 10, 55)
+    await network.runUntil({ round: OUTAGE_ROUNDS + 10, seconds: 55 })
     assert.deepEqual(network.lateRows, [])
     for (const { index, database } of network.machines) {
       assert.ok(waitingIds.every((id) => database.contains(id)))
-      assert.ok(network.countRows(index, OUTAGE_ROUNDS + 2) > 0)
-      assert.ok(network.getCursor(index) > OUTAGE_ROUNDS + 5)
+      assert.ok(network.countRows({ node: index, round: OUTAGE_ROUNDS + 2 }) > 0)
+      assert.ok(network.getCursor({ node: index }) > OUTAGE_ROUNDS + 5)
     }
   })
 }

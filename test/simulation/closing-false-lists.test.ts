@@ -39,9 +39,9 @@ function sendEmptyLists(t: TestContext, network: CursorNetwork, index: number, s
 /** Cuts off some nodes for the first 45 s of round 1, which leaves time to co-sign their proposals afterwards. */
 async function delayProposals(network: CursorNetwork, indexes: readonly number[]): Promise<void> {
   const { faults } = network.world.network
-  await network.runUntil(1, -1)
+  await network.runUntil({ round: 1, seconds: -1 })
   faults.isPartitioned = (from, to) => indexes.includes(from) !== indexes.includes(to)
-  await network.runUntil(1, 45)
+  await network.runUntil({ round: 1, seconds: 45 })
   faults.isPartitioned = () => false
 }
 
@@ -49,13 +49,16 @@ it("an empty list doesn't make a returning node skip a round whose rows the othe
   const network = new CursorNetwork({ ...OPTIONS, intervalMs: 30_000 })
   sendEmptyLists(t, network, 0)
   network.start(0, 1, 2, 3)
-  await network.runUntil(8, -1)
+  await network.runUntil({ round: 8, seconds: -1 })
   network.kill(3)
   // The node returns when peers no longer serve the round as pending, and don't serve it as history yet.
-  await network.runUntil(10, 1)
+  await network.runUntil({ round: 10, seconds: 1 })
   network.start(3)
-  await network.runUntil(15)
-  assert.deepEqual([network.lateRows, network.countRows(3, 8), network.getCursor(3) > 12], [[], 3, true])
+  await network.runUntil({ round: 15 })
+  assert.deepEqual(
+    [network.lateRows, network.countRows({ node: 3, round: 8 }), network.getCursor({ node: 3 }) > 12],
+    [[], 3, true],
+  )
 })
 
 it("three lists of five don't make a round final, because one signer can complete a row with the other two", async (t) => {
@@ -63,9 +66,12 @@ it("three lists of five don't make a round final, because one signer can complet
   sendEmptyLists(t, network, 2)
   network.start(0, 1, 2, 3, 4)
   await delayProposals(network, [3, 4])
-  assert.deepEqual([network.countRows(0, 1), network.getCursor(0)], [3, 1])
-  await network.runUntil(1, 200)
-  assert.deepEqual([network.lateRows, network.countRows(0, 1), network.getCursor(0)], [[], 5, 2])
+  assert.deepEqual([network.countRows({ node: 0, round: 1 }), network.getCursor({ node: 0 })], [3, 1])
+  await network.runUntil({ round: 1, seconds: 200 })
+  assert.deepEqual(
+    [network.lateRows, network.countRows({ node: 0, round: 1 }), network.getCursor({ node: 0 })],
+    [[], 5, 2],
+  )
 })
 
 it("the list of a node with another key doesn't count for its former key", async (t) => {
@@ -73,7 +79,7 @@ it("the list of a node with another key doesn't count for its former key", async
   sendEmptyLists(t, network, 2, getSimulatedKey(9).address)
   network.start(0, 1, 2, 3)
   await delayProposals(network, [3])
-  assert.deepEqual([network.countRows(0, 1), network.getCursor(0)], [3, 1])
-  await network.runUntil(1, 200)
-  assert.deepEqual([network.lateRows, network.getCursor(0)], [[], 2])
+  assert.deepEqual([network.countRows({ node: 0, round: 1 }), network.getCursor({ node: 0 })], [3, 1])
+  await network.runUntil({ round: 1, seconds: 200 })
+  assert.deepEqual([network.lateRows, network.getCursor({ node: 0 })], [[], 2])
 })

@@ -87,7 +87,7 @@ async function startNetwork(seed = 1) {
     machine.remoteKeyLatencyMs = 10
     machine.start()
   }
-  await network.runUntil(1, -5)
+  await network.runUntil({ round: 1, seconds: -5 })
   return { network, days }
 }
 
@@ -101,8 +101,8 @@ for (const [role, index] of Object.entries({ 'a signer': SIGNER, 'an observer': 
 
           const times: number[] = []
           for (const round of [1, 2, 3]) {
-            times.push(await network.runUntilFinal(round))
-            assert.ok(network.countRows(0, round) > 0)
+            times.push(await network.runUntilFinal({ round }))
+            assert.ok(network.countRows({ node: 0, round }) > 0)
           }
           const [first = Infinity, ...later] = times
           const summary = `seed ${seed}: final after ${times.join(', ')} s`
@@ -110,7 +110,7 @@ for (const [role, index] of Object.entries({ 'a signer': SIGNER, 'an observer': 
           assert.ok(first <= firstBound && Math.max(...later) <= laterBound, summary)
 
           for (let minutes = 0; days.getRecordedDays().length === 0 && minutes < 40; minutes++) {
-            await network.runUntil(3, (times.at(-1) ?? 0) + minutes * 60)
+            await network.runUntil({ round: 3, seconds: (times.at(-1) ?? 0) + minutes * 60 })
           }
           assert.equal(days.getRecordedDays().length, 1)
           assert.deepEqual(network.lateRows, [])
@@ -125,24 +125,24 @@ it('a signer that is 2 hours ahead does not hold up a round in which proposals a
   network.getMachine(1).sourceState.priceFactor = 1.003
   network.getMachine(2).sourceState.priceFactor = 1.006
   network.getMachine(SIGNER).clock.jump(2 * HOUR_MS)
-  await network.runUntil(1, 45)
-  assert.deepEqual([network.countRows(0, 1), network.getCursor(0)], [1, 2])
+  await network.runUntil({ round: 1, seconds: 45 })
+  assert.deepEqual([network.countRows({ node: 0, round: 1 }), network.getCursor({ node: 0 })], [1, 2])
 })
 
 it('two nodes without peers hold up the cursor until the long deadline', async () => {
   const { network } = await startNetwork()
   network.world.network.faults.isPartitioned = (...link) => link.includes(SIGNER) || link.includes(OBSERVER)
-  const seconds = await network.runUntilFinal(1)
+  const seconds = await network.runUntilFinal({ round: 1 })
   assert.ok(seconds <= LONG_DEADLINE, `final after ${seconds} s`)
 })
 
 it('nothing becomes final while no node has peers', async () => {
   const { network } = await startNetwork()
   isolate(network, network.getMachine(SIGNER))
-  await network.runUntil(1, 60)
+  await network.runUntil({ round: 1, seconds: 60 })
   network.world.network.faults.isPartitioned = () => true
-  await network.runUntil(6)
-  assert.equal(network.getCursor(0), 2)
+  await network.runUntil({ round: 6 })
+  assert.equal(network.getCursor({ node: 0 }), 2)
 })
 
 describe('while a change is incomplete', () => {
@@ -150,22 +150,39 @@ describe('while a change is incomplete', () => {
     const { network, days } = await startNetwork()
     const paused = network.getMachine(SIGNER)
     paused.incompleteChangeStart = network.firstRound + 1
-    await network.runUntil(3, 100)
+    await network.runUntil({ round: 3, seconds: 100 })
 
     const signedRounds = Array.from(paused.disk.image.signed.values(), ({ statement }) => statement.round)
     assert.equal(Math.max(...signedRounds), network.firstRound)
-    assert.deepEqual([network.countRows(0, 1), network.countRows(0, 2), days.getRecordedDays().length], [3, 3, 1])
+    assert.deepEqual(
+      [
+        network.countRows({ node: 0, round: 1 }),
+        network.countRows({ node: 0, round: 2 }),
+        days.getRecordedDays().length,
+      ],
+      [3, 3, 1],
+    )
   })
 
   it('two paused signers cost rounds and delay the day, until the change is complete', async () => {
     const { network, days } = await startNetwork()
     const paused = [network.getMachine(0), network.getMachine(1)]
     for (const machine of paused) machine.incompleteChangeStart = network.firstRound + 1
-    await network.runUntil(4, -5)
-    assert.deepEqual([network.countRows(0, 1), network.countRows(0, 2), days.getRecordedDays().length], [0, 0, 0])
+    await network.runUntil({ round: 4, seconds: -5 })
+    assert.deepEqual(
+      [
+        network.countRows({ node: 0, round: 1 }),
+        network.countRows({ node: 0, round: 2 }),
+        days.getRecordedDays().length,
+      ],
+      [0, 0, 0],
+    )
 
     for (const machine of paused) machine.incompleteChangeStart = Infinity
-    await network.runUntil(5)
-    assert.deepEqual([network.countRows(0, 4), days.getRecordedDays().length, network.lateRows], [4, 1, []])
+    await network.runUntil({ round: 5 })
+    assert.deepEqual(
+      [network.countRows({ node: 0, round: 4 }), days.getRecordedDays().length, network.lateRows],
+      [4, 1, []],
+    )
   })
 })

@@ -15,15 +15,15 @@ const splitInHalves = (from: number, to: number) => from % 2 !== to % 2
 async function startNetwork(options: ConstructorParameters<typeof CursorNetwork>[0]) {
   const network = new CursorNetwork({ ...options, settings: { pairs: ['ETH-USD'] } })
   for (const machine of network.machines) machine.start()
-  await network.runUntil(0, 50)
+  await network.runUntil({ round: 0, seconds: 50 })
   return network
 }
 
 /** The times are in seconds after the start of round 1. */
 async function runOutage(network: CursorNetwork, isCut: typeof splitInHalves, [from, until]: [number, number]) {
-  await network.runUntil(1, from)
+  await network.runUntil({ round: 1, seconds: from })
   const endOutage = network.world.network.startOutage(isCut)
-  await network.runUntil(1, until)
+  await network.runUntil({ round: 1, seconds: until })
   endOutage()
 }
 
@@ -35,9 +35,10 @@ it('random outages that leave two minutes of a round cost at most a tenth of tho
     const until = random() * Math.min(duration, LATEST_END)
     const network = await startNetwork({ seed })
     await runOutage(network, drawOne(random, [cutAll, splitInHalves]), [until - duration, until])
-    await network.runUntil(2, 100)
-    if (network.countRows(0, 1) === 0) lost.push(`${Math.round(until - duration)} to ${Math.round(until)} s`)
-    assert.deepEqual([network.getCursor(0), network.lateRows], [3, []], `seed ${seed}`)
+    await network.runUntil({ round: 2, seconds: 100 })
+    if (network.countRows({ node: 0, round: 1 }) === 0)
+      lost.push(`${Math.round(until - duration)} to ${Math.round(until)} s`)
+    assert.deepEqual([network.getCursor({ node: 0 }), network.lateRows], [3, []], `seed ${seed}`)
   }
   t.diagnostic(`${lost.length} of ${SEEDS} lost: ${lost.join(', ')}`)
   assert.ok(lost.length <= SEEDS / 10)
@@ -48,7 +49,7 @@ it('a price is written within 40 seconds of the end of an outage', async () => {
     for (const until of [5, 30, 42, 44, 50, 70, 300, 530, 560]) {
       const network = await startNetwork({ seed: until })
       await runOutage(network, isCut, [-60, until])
-      const seconds = await network.runUntilPriced(1)
+      const seconds = await network.runUntilPriced({ round: 1 })
       assert.ok(seconds <= until + 40, `${isCut.name} until ${until} s: written after ${seconds} s`)
     }
   }
@@ -60,11 +61,11 @@ it('a cluster whose machine wakes up signs a price in that round', async () => {
     const random = createRandomStreams(seed)('sleep')
     const [sleepsAt, wakesAt, round] = [60 + 500 * random(), LATEST_END * random(), drawOne(random, [1, 2, 50])]
     const network = await startNetwork({ seed })
-    await network.runUntil(0, sleepsAt)
+    await network.runUntil({ round: 0, seconds: sleepsAt })
     // The monotonic clock stands still during sleep, so the nodes only see the wall clock jump.
     for (const { clock } of network.machines) clock.jump((round * 600 + wakesAt - sleepsAt) * 1_000)
-    await network.runUntil(0, sleepsAt + 120)
-    if (network.countRows(0, round) === 0) lostSeeds.push(seed)
+    await network.runUntil({ round: 0, seconds: sleepsAt + 120 })
+    if (network.countRows({ node: 0, round }) === 0) lostSeeds.push(seed)
   }
   assert.deepEqual(lostSeeds, [])
 })
@@ -80,12 +81,12 @@ for (const [quorum, nodes] of [
     const isAway = (index: number) => index >= quorum
     for (const { index, database } of network.machines) if (isAway(index)) database.cutOffWriters.add(index)
     await runOutage(network, (from, to) => isAway(from) || isAway(to), [-100, 300])
-    assert.equal(network.getCursor(0), 2)
+    assert.equal(network.getCursor({ node: 0 }), 2)
 
     // They reach each other first.
     network.getMachine(0).database.cutOffWriters.clear()
     await runOutage(network, (from, to) => isAway(from) !== isAway(to), [300, 360])
-    await network.runUntil(2, 100)
+    await network.runUntil({ round: 2, seconds: 100 })
     assert.deepEqual(network.lateRows, [])
   })
 }
@@ -96,13 +97,13 @@ it('one dishonest signer of five adds no row to a final round with two signers t
   network.getMachine(0).sourceState.priceFactor = 0.996
   network.getMachine(1).sourceState.priceFactor = 1.004
   await runOutage(network, (from, to) => from > 2 || to > 2, [-100, 300])
-  assert.deepEqual([network.getCursor(0), network.countRows(0, 1)], [2, 1])
+  assert.deepEqual([network.getCursor({ node: 0 }), network.countRows({ node: 0, round: 1 })], [2, 1])
 
   // It breaks its promise to sign nothing more, and is the first to meet the other two.
   network.kill(2)
   network.getMachine(2).disk.image.closedRounds.clear()
   network.start(2)
   await runOutage(network, (from, to) => from < 2 || to < 2, [300, 400])
-  await network.runUntil(1, 500)
+  await network.runUntil({ round: 1, seconds: 500 })
   assert.deepEqual(network.lateRows, [])
 })

@@ -10,7 +10,7 @@ const MEMBER = 3
 async function restartAfterCoSigning(priceFactors: readonly number[], aheadMs = 0) {
   const network = new CursorNetwork({ tables: 'shared', settings: { pairs: ['ETH-USD'] } })
   network.start(0, 1, 2, MEMBER)
-  await network.runUntil(1, -5)
+  await network.runUntil({ round: 1, seconds: -5 })
   for (const [index, factor] of priceFactors.entries()) network.getMachine(index).sourceState.priceFactor = factor
 
   const member = network.getMachine(MEMBER)
@@ -23,7 +23,7 @@ async function restartAfterCoSigning(priceFactors: readonly number[], aheadMs = 
     return handle(event, now)
   }
   faults.isPartitioned = (from, to) => from === MEMBER || (to === MEMBER && hasCoSigned)
-  await network.runUntil(1, 20)
+  await network.runUntil({ round: 1, seconds: 20 })
 
   const firstSync = Promise.withResolvers<void>()
   member.kill()
@@ -45,26 +45,29 @@ async function restartAfterCoSigning(priceFactors: readonly number[], aheadMs = 
 
 it('a member that restarts without peers abstains if its signatures are not needed', async () => {
   const { network } = await restartAfterCoSigning([1, 1, 1])
-  await network.runUntil(2, 45)
-  assert.equal(network.getCursor(0), 3)
+  await network.runUntil({ round: 2, seconds: 45 })
+  assert.equal(network.getCursor({ node: 0 }), 3)
 })
 
 it('a member that restarts without peers keeps a round open while a row waits on its disk', async () => {
   const { network } = await restartAfterCoSigning([1, 1, 1])
-  network.addWaitingRow(MEMBER, 1)
-  await network.runUntil(1, 300)
-  assert.equal(network.getCursor(0), 1)
+  network.addWaitingRow({ node: MEMBER, round: 1 })
+  await network.runUntil({ round: 1, seconds: 300 })
+  assert.equal(network.getCursor({ node: 0 }), 1)
 })
 
 for (const [condition, aheadMs] of Object.entries({ 'without peers': 0, 'two hours ahead': 2 * HOUR_MS })) {
   it(`a member that restarts ${condition} keeps a round open while a signature on its disk can complete a row`, async () => {
     // The third signer's price is within the allowed deviation of only one other proposal.
     const { network, reconnect } = await restartAfterCoSigning([1.0008, 1, 1.0105], aheadMs)
-    await network.runUntil(1, 300)
-    assert.deepEqual([network.countRows(0, 1), network.getCursor(0)], [1, 1])
+    await network.runUntil({ round: 1, seconds: 300 })
+    assert.deepEqual([network.countRows({ node: 0, round: 1 }), network.getCursor({ node: 0 })], [1, 1])
 
     reconnect()
-    await network.runUntil(1, 450)
-    assert.deepEqual([network.countRows(0, 1), network.getCursor(0), network.lateRows], [2, 2, []])
+    await network.runUntil({ round: 1, seconds: 450 })
+    assert.deepEqual(
+      [network.countRows({ node: 0, round: 1 }), network.getCursor({ node: 0 }), network.lateRows],
+      [2, 2, []],
+    )
   })
 }

@@ -15,15 +15,15 @@ function createNetwork(): CursorNetwork {
 /** Starts all nodes but the stopped one, and cuts off the isolated one just before round 0. */
 async function start(network: CursorNetwork): Promise<CursorNetwork> {
   network.start(0, 1, 2, ISOLATED)
-  await network.runUntil(0, -1)
+  await network.runUntil({ round: 0, seconds: -1 })
   network.world.network.startOutage((...link) => link.includes(ISOLATED))
-  await network.runUntil(0, 1)
+  await network.runUntil({ round: 0, seconds: 1 })
   return network
 }
 
 /** Creates the stopped node's proposal, which only the isolated node has co-signed. One more signature would make it a row. */
 function createCoSigned(network: CursorNetwork, fields: Partial<PriceStatement> = {}): Attestation {
-  const row = network.createRow(STOPPED, 0, fields)
+  const row = network.createRow({ proposer: STOPPED, round: 0 }, fields)
   const signers = new Set([STOPPED, ISOLATED].map((index) => network.getMachine(index).key.address))
   return { ...row, signatures: new Map([...row.signatures].filter(([signer]) => signers.has(signer))) }
 }
@@ -33,9 +33,9 @@ function addToSigningHistory(network: CursorNetwork, attestation: Attestation): 
 }
 
 async function isFinalAfterShortDeadline(network: CursorNetwork): Promise<boolean> {
-  await network.runUntil(0, 200)
-  assert.equal(network.countRows(0, 0), 3)
-  return network.getCursor(0) > 0
+  await network.runUntil({ round: 0, seconds: 200 })
+  assert.equal(network.countRows({ node: 0, round: 0 }), 3)
+  return network.getCursor({ node: 0 }) > 0
 }
 
 describe('a node that shares a database and has no peers', () => {
