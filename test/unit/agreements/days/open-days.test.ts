@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { it } from 'node:test'
+import { describe, it } from 'node:test'
 import { DayAgreement } from '../../../../src/agreements/days/day-agreement.ts'
 import { OpenDays } from '../../../../src/agreements/days/open-days.ts'
 import { explainOverdueDay } from '../../../../src/agreements/days/overdue-days.ts'
@@ -151,4 +151,41 @@ it('an overdue day on which all signers agree is not blamed on different records
   agreement.addAnnouncement({ day: record.day, id, signer: alice.address, signature })
   const context = { agreement, settings, isAncestorMissing: false, isHistoryFull: false, unableSigner: undefined }
   assert.match(explainOverdueDay(record.day, context), /the same record/)
+})
+
+describe('a record is computed again', () => {
+  const day = 20_000 as DayNumber
+  const [firstId, otherId] = [createStatementId(1 as Round, 'ETH-USD'), createStatementId(2 as Round, 'ETH-USD')]
+
+  /** Returns a function that computes the day's record from a table in which the day has a single statement. */
+  function createComputer(agreement = createAgreement()) {
+    const clock = new ManualClock({ wallMs: (day + 2) * DAY_MS })
+    let ids: readonly StatementId[] = []
+    const table = { readStatementsBetween: async (round: Round) => [{ pair: 'ETH-USD', round, ids }] }
+    const components = { clock, settings: createFixedSettings(SETTINGS), table, yieldIfDue }
+    const open = new OpenDays({ ...skipDayChecks(clock), ...components, getSigningHistoryStartMs: () => 0 }, agreement)
+    return async (id: StatementId) => {
+      ids = [id]
+      await open.compute([day])
+      return open.days[0] ?? assert.fail()
+    }
+  }
+
+  it('if the statements of a round have changed, although the number of rounds with a price has not', async () => {
+    const computeWith = createComputer()
+    await computeWith(firstId)
+    const { rounds } = await computeWith(otherId)
+    assert.deepEqual(
+      rounds.flatMap(({ ids }) => ids),
+      [otherId],
+    )
+  })
+
+  it('if an ancestor has arrived', async () => {
+    const agreement = createAgreement()
+    const computeWith = createComputer(agreement)
+    await computeWith(firstId)
+    agreement.records.restore(signDayChain([day - 10]))
+    assert.deepEqual((await computeWith(firstId)).historyDays, [day - 10])
+  })
 })
