@@ -116,3 +116,14 @@ test('network.json keeps certificates, and a file of release 0.5 keeps its lock'
   const { lock } = new NetworkAgreement({ ...saved, localSigner: bob.address })
   assert.deepEqual(lock, { signedNumber: signed?.number, signedChange: getChangeId(REMOVAL) })
 })
+
+test("a certificate's ancestors must link to the chain and to each other", () => {
+  const unlinked = signVersion({ ...repeat.version, parent: second.id }, [])
+  assert.equal(check({ ...certify(unlinked), ancestors: [unlinked.version] }, [FIRST, second]), undefined)
+
+  const [third, repeatedThird] = [second, repeat].map((parent) =>
+    nextVersion(parent, { deviation: 8, firstRound: 50 }, HONEST),
+  ) as [SignedVersion, SignedVersion]
+  const certificate = { ...certify(repeatedThird), ancestors: [repeat.version, repeatedThird.version] }
+  assert.deepEqual(check(certificate, [FIRST, second, third]), certificate)
+})

@@ -96,3 +96,15 @@ test('forged versions are reported, even if they end before the pinned version',
     assert.notEqual(warnings[0], MISSING_PIN_MESSAGE)
   }
 })
+
+test('a further change is adopted while the database is down, even if it builds on a repeat', async () => {
+  const saved = { ...createSavedNetwork(FIRST), chain: [FIRST, ORIGINAL] }
+  const agreement = new NetworkAgreement({ ...saved, localSigner: alice.address })
+  const clock = new ManualClock({ wallMs: 400 * FIRST.version.interval })
+  const receiver = new ChainReceiver({ clock, logger: new RecordingLogger() }, agreement, saved.root)
+  const repeatGuard = new RepeatGuard(saved.root, () => Promise.reject(new Error('connection refused')))
+  const pending = { changes: [], approvals: [], proposed: [] }
+  const message = { network: saved.network, newest: LATEST.id, versions: [REPEAT, LATEST], pending, requests: [] }
+  await receiver.receive(message, { peerId: 'peer', saved, repeatGuard })
+  assert.equal(agreement.next.parentId, LATEST.id)
+})

@@ -6,7 +6,7 @@ import type { Approval, SignedApproval } from '../../../../src/protocol/members/
 import { type VersionId, getChangeId, getVersionChange } from '../../../../src/protocol/members/network-version.ts'
 import { parseNetworkChange, parseNetworkVersion } from '../../../../src/protocol/members/version-json.ts'
 import type { Round } from '../../../../src/protocol/statement.ts'
-import { type TestSigner, alice, bob, carol, dave } from '../../../helpers/protocol/statements.ts'
+import { type TestSigner, alice, bob, carol, dave, testSigners } from '../../../helpers/protocol/statements.ts'
 import {
   createApproval,
   firstVersion,
@@ -165,4 +165,35 @@ test('a name with a character that this engine does not know is read, but neithe
     assert.equal(afterFirst.allows(change), isKnown)
     assert.equal(beforeFirst.permits({ ...proposed, approvals: [] }), isKnown)
   }
+})
+
+test('a first version may be signed only if the founder has signed it', () => {
+  const next = new NextVersion({ root: { kind: 'founder', founder: alice.address } }, [])
+  const permits = (signers: readonly TestSigner[]): boolean =>
+    next.permits({ ...signVersion(first.version, signers), approvals: [] })
+  assert.deepEqual([permits([alice]), permits([bob, carol, dave])], [true, false])
+})
+
+test("a version may be signed only if its number is above its parent's", () => {
+  const { number } = first.version
+  const approvals = [alice, bob, carol].map((signer) => approve(signer, { number }))
+  const proposed = nextVersion(first, { ...CHANGE, firstRound: 103, number }, [alice])
+  assert.equal(afterFirst.permits({ ...proposed, approvals }), false)
+})
+
+test('a lock to another change is overruled only by witnesses of a later attempt at the approved change', () => {
+  const locked = approve(alice, { signedNumber: 3, signedChange: OTHER })
+  const isOverruledBy = (report: Partial<Approval>): boolean =>
+    afterFirst.hasEnoughApprovals([locked, approve(bob, report), approve(carol, report)])
+  assert.equal(isOverruledBy({ signedNumber: 4, signedChange: getChangeId(CHANGE) }), true)
+  assert.equal(isOverruledBy({ signedNumber: 3, signedChange: getChangeId(CHANGE) }), false)
+
+  const lockedLater = [bob, carol].map((signer) => approve(signer, { signedNumber: 4, signedChange: OTHER }))
+  const alsoLocked = approve(dave, { signedNumber: 3, signedChange: OTHER })
+  const sixMembers = firstVersion(testSigners(6).map((signer) => [signer, '']))
+  const next = new NextVersion({ root: { kind: 'version', id: sixMembers.id } }, [sixMembers])
+  const unlocked = testSigners(6)
+    .slice(4)
+    .map((signer) => approve(signer))
+  assert.equal(next.hasEnoughApprovals([locked, alsoLocked, ...lockedLater, ...unlocked]), false)
 })

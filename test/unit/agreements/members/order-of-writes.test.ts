@@ -11,21 +11,26 @@ import { NetworkAgreementDriver } from '../../../../src/agreements/members/netwo
 import { type SavedNetwork, createFounderNetwork } from '../../../../src/agreements/members/saved-network.ts'
 import { type TypedDataSigner, createLocalSigner } from '../../../../src/core/keys/typed-data-signer.ts'
 import type { RequestHandler } from '../../../../src/p2p/sync/request-streams.ts'
-import type { Hex } from '../../../../src/protocol/hex.ts'
+import { type Hex, fromHex } from '../../../../src/protocol/hex.ts'
 import { getApprovalData } from '../../../../src/protocol/members/approval.ts'
 import type { Invitation } from '../../../../src/protocol/members/invitation.ts'
 import { getVersionChange, getVersionId, getVersionSettings } from '../../../../src/protocol/members/network-version.ts'
+import { getRoundAt } from '../../../../src/protocol/statement.ts'
 import { createSavedNetwork } from '../../../helpers/agreements/members/half-signed.ts'
 import { IDLE_CONNECTION } from '../../../helpers/agreements/members/idle-connection.ts'
-import { firstVersion, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
+import { createApproval, firstVersion, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
-import { alice, bob, testCurve } from '../../../helpers/protocol/statements.ts'
+import { alice, bob, carol, testCurve } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 
 /** Alice is the only member, so her node signs an approval and then a version as soon as she approves a change. */
 const FIRST = firstVersion([[alice, '']], { minimum: 1 })
 const SECOND = nextVersion(FIRST, { source: 'kraken', firstRound: 10 }, [alice])
 const CHANGE = getVersionChange(SECOND.version)
+const TWO_MEMBERS = firstVersion(
+  [alice, bob].map((signer) => [signer, '']),
+  { minimum: 2 },
+)
 const { network } = FIRST.version
 const FOUNDING = createFounderNetwork(getVersionSettings(FIRST.version), {
   founder: alice.address,
@@ -230,6 +235,43 @@ describe('if a write of network.json fails', () => {
     assert.equal(node.disk.chain.at(-1)?.id, SECOND.id)
   })
 
+  it('adopting a chain from the database fails, and the next maintenance saves that chain', async (t) => {
+    const node = new TestNode(t, MEMBER)
+    node.isWriteRefused = () => true
+    await assert.rejects(node.driver.adopt([FIRST, SECOND]), /ENOSPC/)
+
+    node.isWriteRefused = () => false
+    await node.clock.advance(2 * MAINTENANCE_MS)
+    await node.driver.stop()
+    assert.equal(node.disk.chain.length, 2)
+  })
+
+  it("nothing is signed on top of a peer's version that isn't saved", async (t) => {
+    const node = new TestNode(t, createSavedNetwork(TWO_MEMBERS))
+    await node.clock.advance(0)
+    node.isWriteRefused = ({ chain }) => chain.length > 1
+
+    // The message has a version that admits a third member, and that member and bob's attempt at a further change.
+    const members = [alice, bob, carol].map(({ address }) => ({ signer: address, name: '' }))
+    const admission = nextVersion(TWO_MEMBERS, { members, firstRound: 10 }, [alice, bob])
+    const change = { ...getVersionChange(admission.version), deviation: 1 }
+    const approvals = [bob, carol].map((member) => {
+      const { approval, signer } = createApproval(member, { parent: admission, change, leader: bob.address })
+      const signature = testCurve.sign(fromHex(getApprovalData(approval).digest), member.privateKey.reveal())
+      return { approval, signer, signature }
+    })
+    const firstRound = getRoundAt(node.clock.now().wallMs, admission.version.interval) + 3
+    const proposed = { ...nextVersion(admission, { ...change, firstRound, number: 5 }, [bob]), approvals }
+    const message = { versions: [admission], pending: { changes: [change], approvals, proposed: [proposed] } }
+    await node.receive(message)
+    await node.receive(message)
+    assert.equal(node.signings.length, 0)
+
+    node.isWriteRefused = () => false
+    await node.receive(message)
+    assert.notEqual(node.signings.length, 0)
+  })
+
   it("an operator's approval fails, and nothing is signed", async (t) => {
     const node = new TestNode(t, MEMBER)
     node.isWriteRefused = () => true
@@ -292,5 +334,30 @@ describe("the id of a founder's first version", () => {
     await node.driver.approve(CHANGE)
     const { digest, disk } = node.signings.at(-1) ?? assert.fail()
     assert.deepEqual([disk.createdVersions, node.disk.createdVersions], [[digest], [digest]])
+  })
+})
+
+describe('a starting node', () => {
+  async function isWaiting(node: TestNode, wait: Promise<void>): Promise<boolean> {
+    const hasEnded = wait.then(() => false)
+    return Promise.race([hasEnded, node.clock.advance(0).then(() => true)])
+  }
+
+  it('waits for the versions of a peer, unless it is the only member', async (t) => {
+    const [alone, withPartner] = [new TestNode(t, MEMBER), new TestNode(t, createSavedNetwork(TWO_MEMBERS))]
+    assert.equal(await isWaiting(alone, alone.driver.waitForFirstSync()), false)
+    assert.equal(await isWaiting(withPartner, withPartner.driver.waitForFirstSync()), true)
+  })
+
+  it('waits until its first version is on disk', async (t) => {
+    const node = new TestNode(t, { ...MEMBER, chain: [] })
+    const wait = node.driver.waitForVersion()
+    node.isWriteRefused = () => true
+    await node.receive({ versions: [FIRST] })
+    assert.equal(await isWaiting(node, wait), true)
+
+    node.isWriteRefused = () => false
+    await node.receive({ versions: [FIRST] })
+    await wait
   })
 })

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
+import { NO_DECISIONS } from '../../../../src/agreements/members/local-decisions.ts'
 import { restoreNetworks } from '../../../../src/agreements/members/restore-network.ts'
 import { type SavedNetwork, readNetwork, writeNetwork } from '../../../../src/agreements/members/saved-network.ts'
 import { getVersionChange } from '../../../../src/protocol/members/network-version.ts'
@@ -46,6 +47,13 @@ describe('restoring network.json', () => {
     const files = { 'backup/node1': { ...APPROVING, chain: [] }, 'backup/node2': APPROVING }
     const { chain, decisions } = await restore(t, 'bootstrap', files)
     assert.deepEqual([chain.length, decisions], [2, {}])
+  })
+
+  it("keeps a surviving file's newer decisions if the backup has no versions either", async (t) => {
+    const surviving = { ...APPROVING, chain: [] }
+    const backup = { ...surviving, decisions: NO_DECISIONS }
+    const { decisions } = await restore(t, 'node1', { 'backup/node1': backup, node1: surviving })
+    assert.deepEqual(decisions.signed, version)
   })
 
   it('keeps a surviving file, unless it has lost the versions of the same network', async (t) => {

@@ -1,13 +1,22 @@
 import assert from 'node:assert/strict'
+import { statSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { NO_DECISIONS } from '../../../../src/agreements/members/local-decisions.ts'
-import { type EntryOptions, findNetwork, writeNetwork } from '../../../../src/agreements/members/saved-network.ts'
+import {
+  type EntryOptions,
+  findNetwork,
+  forgetInvitation,
+  readNetwork,
+  writeNetwork,
+} from '../../../../src/agreements/members/saved-network.ts'
 import { requireConfig } from '../../../../src/config/config.ts'
 import type { Environment } from '../../../../src/config/variables.ts'
 import { formatInvitation } from '../../../../src/protocol/members/invitation.ts'
 import { getVersionChange } from '../../../../src/protocol/members/network-version.ts'
-import { TEST_CHAIN } from '../../../helpers/agreements/members/version-chains.ts'
-import { alice, bob, carol, testCurve } from '../../../helpers/protocol/statements.ts'
+import { createSavedNetwork } from '../../../helpers/agreements/members/half-signed.ts'
+import { TEST_CHAIN, createApproval } from '../../../helpers/agreements/members/version-chains.ts'
+import { alice, bob, carol, dave, testCurve } from '../../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
 
 const [FIRST = assert.fail()] = TEST_CHAIN
@@ -56,4 +65,76 @@ test('a founder that joins its earlier network stops creating a new one', async 
   const addresses = ['/ip4/127.0.0.1/tcp/9']
   const GP_JOIN = formatInvitation({ network: 'test-network', pin, addresses, networkKey: undefined })
   assert.equal((await find(dataDir, { GP_JOIN }, { name: '', createsNetwork: false })).draft, undefined)
+})
+
+test('only a statically configured simulation gives up its signed changes for the variables of a real network', async (t) => {
+  const dataDir = await temporaryDirectory(t)
+  const real = await find(dataDir, REAL)
+  const simulated = await find(dataDir, SIMULATED)
+  const invited = { ...simulated, root: createSavedNetwork(FIRST).root }
+  const otherReal = { ...REAL, GP_NETWORK: 'other' }
+
+  for (const [name, saved, env, keepsChanges] of [
+    ['a simulation', simulated, otherReal, false],
+    ['a real network', real, otherReal, true],
+    ['a simulation that the node has joined', invited, otherReal, true],
+    ['another simulation', simulated, { ...SIMULATED, GP_NETWORK: 'other-simulated' }, true],
+    ['an open network', simulated, { GP_NETWORK: 'other' }, true],
+  ] as const) {
+    await writeNetwork(dataDir, { ...saved, chain: TEST_CHAIN })
+    assert.equal((await find(dataDir, env)).chain.length > 0, keepsChanges, name)
+  }
+})
+
+test("a node's decisions in another network survive a return to a network with versions, and an edit", async (t) => {
+  const dataDir = await temporaryDirectory(t)
+  const real = await find(dataDir, REAL)
+  const simulated = await find(dataDir, SIMULATED)
+  const locked = { ...real, decisions: { ...NO_DECISIONS, signed: FIRST.version } }
+  const approving = { ...simulated, decisions: { ...NO_DECISIONS, change: getVersionChange(FIRST.version) } }
+
+  for (const other of [{ ...simulated, chain: TEST_CHAIN }, approving]) {
+    await writeNetwork(dataDir, { ...locked, inactive: [other] })
+    const { inactive = [] } = await find(dataDir, { ...SIMULATED, GP_MAXDEVIATION: '2' })
+    assert.deepEqual(
+      inactive.map(({ decisions }) => decisions.signed),
+      [FIRST.version],
+    )
+  }
+})
+
+test("an edit of the variables ends an operator's approval, whether or not the node has signed it yet", async (t) => {
+  const dataDir = await temporaryDirectory(t)
+  const real = await find(dataDir, REAL)
+  const change = getVersionChange(FIRST.version)
+  const { approval } = createApproval(alice, { parent: FIRST, change })
+  for (const decided of [{ change }, { approval }]) {
+    await writeNetwork(dataDir, { ...real, decisions: { ...NO_DECISIONS, ...decided } })
+    const { decisions } = await find(dataDir, { ...REAL, GP_MAXDEVIATION: '2' })
+    assert.equal(decisions.change, undefined)
+    assert.notEqual(decisions.approval?.change, approval.change)
+  }
+})
+
+test('a directory with versions is not used to create or join another network with the same name', async (t) => {
+  const dataDir = await temporaryDirectory(t)
+  const isRefused = { code: 'bad-configuration' }
+  const saved = { ...createSavedNetwork(FIRST), chain: TEST_CHAIN }
+  await writeNetwork(dataDir, { ...saved, root: { kind: 'founder', founder: bob.address } })
+  await assert.rejects(find(dataDir, REAL, { name: '', createsNetwork: true }), isRefused)
+
+  await writeNetwork(dataDir, saved)
+  const pin = { kind: 'founder', founder: dave.address } as const
+  const addresses = ['/ip4/127.0.0.1/tcp/9']
+  const GP_JOIN = formatInvitation({ network: 'test-network', pin, addresses, networkKey: undefined })
+  await assert.rejects(find(dataDir, { GP_JOIN }), isRefused)
+})
+
+test('network.json is private, keeps the network key, and is not deleted once it has a version', async (t) => {
+  const dataDir = await temporaryDirectory(t)
+  const networkKey = new Uint8Array(32).fill(1)
+  await writeNetwork(dataDir, { ...createSavedNetwork(FIRST), networkKey })
+  await forgetInvitation(dataDir)
+  assert.deepEqual((await readNetwork(testCurve, dataDir))?.networkKey, networkKey)
+  assert.equal(statSync(join(dataDir, 'network.json')).mode & 0o777, 0o600)
 })

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { StoredVersions } from '../../../../src/agreements/members/stored-versions.ts'
 import { DAY_MS } from '../../../../src/lib/time.ts'
-import type { SignedVersion, VersionChain } from '../../../../src/protocol/members/version-chain.ts'
+import type { SignedVersion, TrustRoot, VersionChain } from '../../../../src/protocol/members/version-chain.ts'
 import { toSignedVersionJson } from '../../../../src/protocol/members/version-json.ts'
 import { TEST_CHAIN, nextVersion, signVersion } from '../../../helpers/agreements/members/version-chains.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
@@ -25,13 +25,16 @@ function open(known: VersionChain, stored: readonly SignedVersion[] = []) {
       return stored.filter(({ id }) => !ids.includes(id)).map(toSignedVersionJson)
     },
     async saveVersions(chain: VersionChain) {
+      await new Promise(setImmediate)
       table.saved.push(chain)
     },
   }
   const local = {
-    root: { kind: 'founder', founder: alice.address } as const,
+    root: { kind: 'founder', founder: alice.address } as TrustRoot,
     chain: known,
     async adopt(chain: VersionChain) {
+      // A caller that doesn't wait for network.json gets ahead of this.
+      await new Promise(setImmediate)
       local.chain = chain
     },
   }
@@ -67,6 +70,27 @@ describe('the versions in the database', () => {
     await versions.handle(OPENED)
     assert.deepEqual(getIds(), [first.id, second.id, third.id])
     assert.equal(versions.getConflict(), undefined)
+  })
+
+  it('are adopted by a statically configured node that has lost its network.json', async () => {
+    const configured = signVersion({ ...first.version, number: 0 }, [])
+    const change = nextVersion(configured, { deviation: 1, firstRound: 10 }, MEMBERS)
+    const { versions, local, getIds } = open([], [change])
+    local.root = { kind: 'configured', version: configured.version }
+    await versions.handle(OPENED)
+    assert.deepEqual(getIds(), [change.id])
+  })
+
+  it('are read at the next event if the query after a failover has failed', async () => {
+    const stored = [first]
+    const { table, versions, getIds } = open([first], stored)
+    await versions.handle(OPENED)
+    stored.push(second)
+    table.isDown = true
+    await versions.handle(OPENED)
+    table.isDown = false
+    await versions.handle(COMMITTED)
+    assert.deepEqual(getIds(), [first.id, second.id])
   })
 
   it('are ignored if they belong to a trial with the same name, founder and members', async () => {
