@@ -240,6 +240,28 @@ describe('the stored records', () => {
     assert.equal(mock.callCount(), 1)
   })
 
+  it('do not replace a record that the node has verified if somebody stores a rival in the table', async (t) => {
+    const genuine = createRecord({ daysAgo: 3, signers: [bob] })
+    const options = { signers: [bob.address], stored: [genuine] }
+    const { clock, table, listCompleteIds } = await startLoneDayNode(t, options)
+    await clock.advance(UNTIL_ANNOUNCED_MS)
+    table.loseRecord(genuine.record.day)
+    await table.saveDay(createRecord({ daysAgo: 3, signers: [bob], pair: 'BTC-USD' }))
+    await clock.advance(UNTIL_IDLE_MS)
+    assert.deepEqual(listCompleteIds(), [genuine.id])
+  })
+
+  it('count once a peer has sent the ancestor that the table is missing', async (t) => {
+    const ancestor = createRecord({ daysAgo: 12 })
+    const newest = createRecord({ daysAgo: 2, ancestors: [ancestor] })
+    const { clock, signed, send, listCompleteIds } = await startLoneDayNode(t, { stored: [newest] })
+    await clock.advance(UNTIL_ANNOUNCED_MS)
+    await send({ complete: [toStoredDayJson(ancestor)] })
+    await clock.advance(HOUR_MS)
+    assert.ok(listCompleteIds().includes(newest.id))
+    assert.deepEqual(signed.get(YESTERDAY)?.historyDays, [ancestor.record.day])
+  })
+
   it('do not count if the newest record has left them out', async (t) => {
     const [omitted, newest] = [createRecord({ daysAgo: 12 }), createRecord({ daysAgo: 1 })]
     const { clock, driver, listCompleteIds } = await startLoneDayNode(t, { stored: [omitted, newest] })
@@ -255,6 +277,12 @@ describe('after the quorum was raised from three to four, a record with three si
   it('counts if it is in the table', async (t) => {
     const { clock, listCompleteIds } = await startLoneDayNode(t, { ...RAISED, stored: [record] })
     await clock.advance(UNTIL_ANNOUNCED_MS)
+    assert.deepEqual(listCompleteIds(), [record.id])
+  })
+
+  it('counts if a peer has completed it', async (t) => {
+    const { send, listCompleteIds } = await startLoneDayNode(t, RAISED)
+    await send({ complete: [toStoredDayJson(record)] })
     assert.deepEqual(listCompleteIds(), [record.id])
   })
 

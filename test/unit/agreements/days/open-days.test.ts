@@ -189,3 +189,29 @@ describe('a record is computed again', () => {
     assert.deepEqual((await computeWith(firstId)).historyDays, [day - 10])
   })
 })
+
+describe('among days without prices', () => {
+  const firstDay = 20_000 as DayNumber
+  const days = [firstDay + 1, firstDay + 2] as DayNumber[]
+
+  /** Computes the two days after a signed one twice, as happens while the signers disagree. */
+  async function listComputedDays(intervalMs: number): Promise<readonly DayNumber[]> {
+    const agreement = createAgreement()
+    agreement.records.restore(signDayChain([firstDay]))
+    const clock = new ManualClock({ wallMs: (firstDay + 7) * DAY_MS })
+    const settings = createFixedSettings({ ...SETTINGS, intervalMs })
+    const components = { clock, settings, table: { readStatementsBetween: async () => [] }, yieldIfDue }
+    const open = new OpenDays({ ...skipDayChecks(clock), ...components, getSigningHistoryStartMs: () => 0 }, agreement)
+    await open.compute(days)
+    await open.compute(days)
+    return open.days.map(({ record }) => record.day)
+  }
+
+  it('each has its own record', async () => {
+    assert.deepEqual(await listComputedDays(DAY_MS), days)
+  })
+
+  it('one in which no round begins has none', async () => {
+    assert.deepEqual(await listComputedDays(2 * DAY_MS), [firstDay + 2])
+  })
+})

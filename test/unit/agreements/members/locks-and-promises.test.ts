@@ -123,6 +123,15 @@ describe('a lock, and the pause that comes with it,', () => {
     })
   }
 
+  it('are reported, even if the node could instead be a witness of an earlier attempt', () => {
+    const node = startNode({ signed: propose({ attempt: 7, change: RIVAL_CHANGE }).version })
+    const olderLock = { signedNumber: 3, signedChange: getChangeId(RIVAL_CHANGE) }
+    receiveVersion(node, propose({ attempt: 5 }))
+    receiveApprovals(node, [createApproval(carol, { parent: FIRST, change: CHANGE, number: 8, ...olderLock })])
+    const { signedNumber, signedChange } = signApproval(node)
+    assert.deepEqual([signedNumber, signedChange], [7, getChangeId(RIVAL_CHANGE)])
+  })
+
   it('stay released after a restart, and after a switch to a repeat of the previous change', () => {
     const node = startNode({}, [FIRST, ORIGINAL])
     offer(node, propose({ parent: ORIGINAL, attempt: 5 }))
@@ -152,20 +161,21 @@ describe('a node that has signed a change with two starts', () => {
   }
 })
 
-describe('a leader', () => {
-  /** Lets bob start an attempt, which carol and dave approve with these differences. */
-  function lead(differences: Partial<Approval> = {}) {
-    const node = startNode()
-    const attempt = signApproval(node)
-    const approval = { ...attempt, ...differences }
-    receiveApprovals(
-      node,
-      [carol, dave].map(({ address }) => ({ approval, signer: address, signature: new Uint8Array(65) })),
-    )
-    return { node, attempt }
-  }
-  const createsVersion = (node: NetworkAgreement): boolean => node.getNextTask(NOW_MS)?.kind === 'version'
+/** Lets bob start an attempt, which carol and dave approve with these differences. */
+function lead(differences: Partial<Approval> = {}) {
+  const node = startNode()
+  const attempt = signApproval(node)
+  const approval = { ...attempt, ...differences }
+  receiveApprovals(
+    node,
+    [carol, dave].map(({ address }) => ({ approval, signer: address, signature: new Uint8Array(65) })),
+  )
+  return { node, attempt }
+}
 
+const createsVersion = (node: NetworkAgreement): boolean => node.getNextTask(NOW_MS)?.kind === 'version'
+
+describe('a leader', () => {
   it("counts only the approvals of its attempt's change", () => {
     assert.equal(createsVersion(lead().node), true)
     assert.equal(createsVersion(lead({ change: getChangeId(RIVAL_CHANGE) }).node), false)
@@ -184,6 +194,22 @@ describe('a leader', () => {
       createApproval(bob, { parent: FIRST, change: CHANGE, number: attempt.number + 1 }),
     ])
     assert.equal(createsVersion(node), false)
+  })
+
+  it('does not use those approvals after it has switched to a repeat of the previous change', () => {
+    const node = startNode({}, [FIRST, ORIGINAL])
+    const approval = signApproval(node)
+    receiveApprovals(
+      node,
+      OTHERS.map(({ address }) => ({ approval, signer: address, signature: new Uint8Array(65) })),
+    )
+    const switched = OTHERS.map((signer) => createApproval(signer, { parent: REPEAT, change: CHANGE }))
+    node.receiveChain([FIRST, REPEAT], NOW_MS, [...switched, createApproval(bob, { parent: REPEAT, change: CHANGE })])
+    assert.deepEqual([node.next.parentId, createsVersion(node)], [REPEAT.id, false])
+  })
+
+  it('starts no attempt at a change that would leave too few members for a quorum', () => {
+    assert.equal(startNode({ change: { ...CHANGE, minimum: 5 } }).getNextTask(NOW_MS), undefined)
   })
 
   it('starts above the attempts that it has signed, and those that are certified', () => {
@@ -224,19 +250,19 @@ describe('a repeat that a node has put off during a change', () => {
   })
 })
 
-describe('a fully signed first version', () => {
-  function isCompletedBy({ address }: typeof alice, approvedMembers = CHANGE.members): boolean {
-    const node = new NetworkAgreement({
-      root: { kind: 'founder', founder: alice.address },
-      draft: { ...FIRST.version, number: 0 },
-      localSigner: address,
-      chain: [],
-      decisions: { ...NO_DECISIONS, change: { ...getVersionChange(FIRST.version), members: approvedMembers } },
-    })
-    receiveVersion(node, { ...FIRST, approvals: [] })
-    return node.chain.length > 0
-  }
+function isCompletedBy({ address }: typeof alice, approvedMembers = CHANGE.members): boolean {
+  const node = new NetworkAgreement({
+    root: { kind: 'founder', founder: alice.address },
+    draft: { ...FIRST.version, number: 0 },
+    localSigner: address,
+    chain: [],
+    decisions: { ...NO_DECISIONS, change: { ...getVersionChange(FIRST.version), members: approvedMembers } },
+  })
+  receiveVersion(node, { ...FIRST, approvals: [] })
+  return node.chain.length > 0
+}
 
+describe('a fully signed first version', () => {
   it("is completed only by the founder's node", () => {
     assert.deepEqual([isCompletedBy(alice), isCompletedBy(bob)], [true, false])
   })

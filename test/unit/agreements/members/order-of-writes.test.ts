@@ -337,12 +337,12 @@ describe("the id of a founder's first version", () => {
   })
 })
 
-describe('a starting node', () => {
-  async function isWaiting(node: TestNode, wait: Promise<void>): Promise<boolean> {
-    const hasEnded = wait.then(() => false)
-    return Promise.race([hasEnded, node.clock.advance(0).then(() => true)])
-  }
+async function isWaiting(node: TestNode, wait: Promise<void>): Promise<boolean> {
+  const hasEnded = wait.then(() => false)
+  return Promise.race([hasEnded, node.clock.advance(0).then(() => true)])
+}
 
+describe('a starting node', () => {
   it('waits for the versions of a peer, unless it is the only member', async (t) => {
     const [alone, withPartner] = [new TestNode(t, MEMBER), new TestNode(t, createSavedNetwork(TWO_MEMBERS))]
     assert.equal(await isWaiting(alone, alone.driver.waitForFirstSync()), false)

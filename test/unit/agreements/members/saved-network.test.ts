@@ -64,7 +64,14 @@ test('a founder that joins its earlier network stops creating a new one', async 
   const pin = { kind: 'version', id: FIRST.id } as const
   const addresses = ['/ip4/127.0.0.1/tcp/9']
   const GP_JOIN = formatInvitation({ network: 'test-network', pin, addresses, networkKey: undefined })
-  assert.equal((await find(dataDir, { GP_JOIN }, { name: '', createsNetwork: false })).draft, undefined)
+  const joining = { name: '', createsNetwork: false }
+  assert.equal((await find(dataDir, { GP_JOIN }, joining)).draft, undefined)
+
+  // Without the draft, the founder would adopt any network that its key has created.
+  const restarted = await find(dataDir, { GP_JOIN })
+  assert.notEqual(restarted.draft, undefined, 'a leftover GP_JOIN is not a request to join')
+  await writeNetwork(dataDir, { ...restarted, chain: TEST_CHAIN })
+  assert.notEqual((await find(dataDir, { GP_JOIN }, joining)).draft, undefined, 'the network has been created')
 })
 
 test('only a statically configured simulation gives up its signed changes for the variables of a real network', async (t) => {

@@ -4,7 +4,7 @@ import { getPendingChanges } from '../../../../src/agreements/members/membership
 import { type LocalDecisions, NO_DECISIONS } from '../../../../src/agreements/members/local-decisions.ts'
 import { NetworkAgreement } from '../../../../src/agreements/members/network-agreement.ts'
 import { describePause, describeUnfinishedChange } from '../../../../src/agreements/members/pause-descriptions.ts'
-import { addStarts } from '../../../../src/agreements/members/signed-starts.ts'
+import { addStarts, limitStarts } from '../../../../src/agreements/members/signed-starts.ts'
 import { shortenId } from '../../../../src/lib/text.ts'
 import { getChangeId, getVersionChange } from '../../../../src/protocol/members/network-version.ts'
 import { createSavedNetwork, signAsLeader } from '../../../helpers/agreements/members/half-signed.ts'
@@ -113,6 +113,13 @@ describe('a pause', () => {
     agreement.receiveChain([first, complete(103)], NOW_MS)
     agreement.retry(NOW_MS)
     assert.deepEqual(listPausedRounds(agreement), [103])
+  })
+
+  it("is never limited to less than the round after the previous change's start", () => {
+    const second = complete(103)
+    const chain = [first, second, nextVersion(second, { deviation: 1, firstRound: 104 }, OTHERS)]
+    const starts = [...addStarts([], [first, second]), { earliest: 104, latest: 50_000 }]
+    assert.deepEqual(limitStarts(starts, chain, round(103)).at(-1), { earliest: 104, latest: 104 })
   })
 
   it('survives a clock that is briefly behind', () => {

@@ -236,11 +236,13 @@ describe('Signer: incomplete signing history', () => {
   })
 
   it('points to the repair only if the history was created with a clock that was far ahead', () => {
-    const getMessage = (aheadMs: number) =>
-      createSigner({ completeFromMs: OBSERVED_AT + aheadMs }).signer.findObjection(id, proposed)?.message ??
-      assert.fail()
-    assert.match(getMessage(100 * INTERVAL_MS), /wrong-clock\.md/)
-    assert.doesNotMatch(getMessage(10_000), /wrong-clock\.md/)
+    for (const [aheadMs, isFarAhead] of [
+      [100 * INTERVAL_MS, true],
+      [10_000, false],
+    ] as const) {
+      const { signer } = createSigner({ completeFromMs: OBSERVED_AT + aheadMs })
+      assert.equal(signer.findObjection(id, proposed)?.message.includes('wrong-clock.md'), isFarAhead)
+    }
   })
 
   it('still refuses rounds that had already begun after the clock is set forward', async () => {

@@ -277,6 +277,25 @@ describe('a new signing history', () => {
     assert.equal(start().history.completeFromMs, completeFromMs)
   })
 
+  it("for an existing key doesn't inherit the complete history of the disk's earlier key", () => {
+    const disk = openDisk()
+    disk.openSigningHistory(alice.address, { isNew: true })
+    disk.openSigningHistory(bob.address, { isNew: true })
+    assert.ok(disk.openSigningHistory(carol.address, { isNew: false }).completeFromMs > OBSERVED_AT)
+  })
+
+  it('for an existing key starts anew at each startup until that key has signed, whatever other keys have signed', () => {
+    const clock = new ManualClock()
+    const disk = openDisk(clock)
+    const other = disk.openSigningHistory(bob.address, { isNew: true })
+    other.record([attested, attest(statement({ round: round(proposed.round + 1) }), bob)])
+    other.forgetBefore(proposed.network, round(proposed.round + 1))
+
+    const { completeFromMs } = disk.openSigningHistory(alice.address, { isNew: false })
+    clock.jumpWall(INTERVAL_MS)
+    assert.equal(disk.openSigningHistory(alice.address, { isNew: false }).completeFromMs, completeFromMs + INTERVAL_MS)
+  })
+
   it('is started when the file was copied, unless the key has signed nothing yet', () => {
     openHistory()
     const unused = openCopy()

@@ -9,7 +9,7 @@ import { SqliteDatabase } from '../../../../src/db/disk/sqlite.ts'
 import type { CompactDay, DayNumber, UnsignedDay } from '../../../../src/protocol/days/day-record.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { signDay, signDayChain } from '../../../helpers/protocol/signed-days.ts'
-import { alice } from '../../../helpers/protocol/statements.ts'
+import { alice, bob } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
 
@@ -66,6 +66,12 @@ describe('the signing history of days', () => {
     assert.deepEqual(history.load().get(today.record.day)?.historyDays, today.historyDays)
   })
 
+  it('returns only what its own key has signed', () => {
+    const database = new SqliteDatabase(':memory:')
+    createDaySigningHistory(database, { ...KEY, signer: bob.address }).save(DAYS[0] ?? assert.fail())
+    assert.equal(createDaySigningHistory(database, KEY).load().size, 0)
+  })
+
   it('leaves the records of other networks alone', () => {
     const database = new SqliteDatabase(':memory:')
     const other = createDaySigningHistory(database, { ...KEY, network: 'other' })
@@ -98,10 +104,10 @@ describe('the signing history of days', () => {
   }
 })
 
-describe('the copies of complete days', () => {
-  const listDays = (first: number, count: number): DayNumber[] =>
-    Array.from({ length: count }, (_, index) => (first + index) as DayNumber)
+const listDays = (first: number, count: number): DayNumber[] =>
+  Array.from({ length: count }, (_, index) => (first + index) as DayNumber)
 
+describe('the copies of complete days', () => {
   it('are limited to the newest 14', () => {
     const copies = createDayBackup(new SqliteDatabase(':memory:'), KEY.network)
     for (const day of listDays(FIRST_DAY, 15)) copies.save(day, {})

@@ -3,6 +3,8 @@ import { type TestContext, describe, it } from 'node:test'
 import { ConfigError } from '../../../../src/config/problem.ts'
 import { NodeDisk } from '../../../../src/db/disk/node-disk.ts'
 import { assertSettingsKeepHistory } from '../../../../src/node/settings/settings-guard.ts'
+import { toStoredDayJson } from '../../../../src/protocol/days/day-json.ts'
+import { getDayOfRound } from '../../../../src/protocol/days/day-record.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { parseReportedSigners } from '../../../../src/protocol/signer-set.ts'
 import { getRoundAt } from '../../../../src/protocol/statement.ts'
@@ -11,15 +13,18 @@ import { createSettings } from '../../../helpers/core/test-driver.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { defer } from '../../../helpers/defer.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { signDay } from '../../../helpers/protocol/signed-days.ts'
 import {
   INTERVAL_MS,
   OBSERVED_AT,
+  type TestSigner,
   alice,
   bob,
   carol,
   dave,
   statement,
   testCurve,
+  testSigner,
 } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
@@ -28,14 +33,17 @@ const [A, B, C, D] = [alice.address, bob.address, carol.address, dave.address]
 const { network, round } = statement()
 
 interface Restart {
-  readonly signers?: readonly string[]
-  readonly previousSigners?: readonly string[]
+  /** The entries of GP_SIGNERS, or null for an open network. An empty list would allow nobody. */
+  readonly signers?: readonly string[] | null
+  readonly previousSigners?: readonly string[] | null
   readonly minimumSigners?: number
   readonly intervalMs?: number
   /** Whether the disk has a written row that A, B and C have signed. */
   readonly hasRow?: boolean
   /** Whether the disk also has a row with the new round length. */
   readonly hasNewRow?: boolean
+  /** The signers of the record of that row's day, if the disk has one. */
+  readonly daySigners?: readonly TestSigner[]
   readonly hasSavedSettings?: boolean
   readonly hasMembers?: boolean
 }
@@ -55,6 +63,11 @@ async function restart(t: TestContext, options: Restart) {
   if (hasNewRow) rows.push(priceRow({ round: getRoundAt(OBSERVED_AT, intervalMs) }))
   disk.pendingRows.write({ keep: rows, release: [], reject: new Map() })
   disk.pendingRows.write({ keep: [], release: rows, reject: new Map() })
+  if (options.daySigners !== undefined) {
+    const day = getDayOfRound(round, { network, intervalMs })
+    const record = signDay(day, [{ pair: 'ETH-USD', round, ids: [] }], { signers: options.daySigners })
+    disk.openDayBackup(network).save(day, toStoredDayJson(record))
+  }
 
   const settings = createFixedSettings({
     ...createSettings([]),
@@ -80,8 +93,8 @@ describe('assertSettingsKeepHistory', () => {
   })
 
   it('refuses the removal of GP_SIGNERS once the node has prices', async (t) => {
-    assert.deepEqual(await restart(t, { signers: [] }), ['GP_SIGNERS'])
-    assert.deepEqual(await restart(t, { signers: [], hasRow: false }), [])
+    assert.deepEqual(await restart(t, { signers: null }), ['GP_SIGNERS'])
+    assert.deepEqual(await restart(t, { signers: null, hasRow: false }), [])
   })
 
   it('refuses a list that omits a signer of a stored row, unless it revokes that signer', async (t) => {
@@ -96,13 +109,26 @@ describe('assertSettingsKeepHistory', () => {
     assert.deepEqual(await restart(t, { signers: [A, B, C, `${D}@${round + 1}-`], minimumSigners: 4 }), [])
   })
 
+  it('refuses a list under which a signed day would have too few signatures', async (t) => {
+    const signedDay = { hasRow: false, daySigners: [alice, bob, carol] }
+    assert.deepEqual(await restart(t, { ...signedDay, signers: [A, B, D] }), ['GP_SIGNERS'])
+    assert.deepEqual(await restart(t, { ...signedDay, signers: [A, B, C, D] }), [])
+    assert.deepEqual(await restart(t, { ...signedDay, signers: [A, B, `${C}@0-${round - 1}`, D] }), [])
+  })
+
+  it("refuses a new signer for a signed day that would need this node's spare signature", async (t) => {
+    const signedDay = { hasRow: false, daySigners: [alice, bob, carol, dave], previousSigners: [A, B, C, D] }
+    const signers = [A, B, C, D, testSigner(5).address]
+    assert.deepEqual(await restart(t, { ...signedDay, signers }), ['GP_SIGNERS'])
+  })
+
   it('accepts a later first round only for the local signer', async (t) => {
     assert.deepEqual(await restart(t, { signers: [`${A}@${round + 1}-`, B, C] }), [])
     assert.deepEqual(await restart(t, { signers: [A, `${B}@${round + 1}-`, C] }), ['GP_SIGNERS'])
   })
 
   it('accepts any list in a network that was open', async (t) => {
-    for (const signers of [[], [A, B, D]]) assert.deepEqual(await restart(t, { previousSigners: [], signers }), [])
+    for (const signers of [null, [A, B, D]]) assert.deepEqual(await restart(t, { previousSigners: null, signers }), [])
   })
 
   it('accepts any list after an upgrade from a release that saved no settings', async (t) => {
