@@ -203,7 +203,7 @@ it('signers request and co-sign the honest proposals that a liar hides from goss
     'findHandler',
     (peer: Parameters<typeof findHandler>[0]) => (data: Uint8Array, from: string) => {
       const request = decodeSyncRequest(data, settings)
-      const isPeriodic = typeof request !== 'string' && request.kind === 'pending' && request.ownProposals !== true
+      const isPeriodic = typeof request !== 'string' && request.kind === 'pending' && !request.ownProposals
       return isPeriodic ? new Promise(() => undefined) : findHandler(peer)?.(data, from)
     },
   )

@@ -1,0 +1,116 @@
+// The nodes in these tests are only their connections to one database. Each registers itself, and then sends the reports
+// that a test gives it. No round is final at first, so the round numbers start at 0.
+
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { PLACEHOLDER_SIGNER } from '../../../../src/db/write/prepared-database.ts'
+import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
+import { priceRow } from '../../../helpers/db/price-rows.ts'
+import { openPriceTable } from '../../../helpers/db/price-tables.ts'
+import { INTERVAL_MS, alice, bob, round } from '../../../helpers/protocol/statements.ts'
+
+interface Report {
+  readonly settledBefore: number
+  readonly overdueBefore?: number
+  readonly isPassive?: boolean
+}
+
+/** Starts or restarts a node. Its `report` returns the first round that is not final afterwards. */
+async function startNode(database: TestDatabase, { key = alice, network = 'test-network', intervalMs = INTERVAL_MS }) {
+  const quietPeriod = { signer: key.address, durationMs: 1_000 }
+  const table = openPriceTable(database, { network, intervalMs, quietPeriod })
+  const { server } = await table.readContents({ from: round(0), before: round(0) })
+
+  async function report({ settledBefore, overdueBefore = 0, isPassive = false }: Report): Promise<number | undefined> {
+    const rounds = { from: round(0), settledBefore: round(settledBefore), overdueBefore: round(overdueBefore) }
+    return (await table.reportFinality({ server, ...rounds }, { isPassive }))?.firstOpenRound
+  }
+  return { table, report }
+}
+
+const STOP_ALL_NODES = "UPDATE signer_quiet_periods SET reported_time = now() - interval '1 hour'"
+
+describe('in a database with two networks that have the same signers', () => {
+  it('nothing that a node does changes the reports or the final rounds of the other network', async (t) => {
+    const database = await createTestDatabase(t)
+    await startNode(database, { key: alice, network: 'other' })
+    const readOtherReports = () => database.query("SELECT * FROM signer_quiet_periods WHERE network = 'other'")
+    const before = await readOtherReports()
+
+    const { report } = await startNode(database, { key: alice })
+    await report({ settledBefore: 10, isPassive: true })
+    await report({ settledBefore: 20, overdueBefore: 20 })
+    await report({ settledBefore: 30 })
+    await startNode(database, { key: alice })
+    assert.deepEqual(await readOtherReports(), before)
+  })
+
+  it("the other network's nodes, cursor and round length neither finalize a round nor hold one up", async (t) => {
+    const database = await createTestDatabase(t)
+    const other = { network: 'other', intervalMs: 2 * INTERVAL_MS }
+    const otherAlice = await startNode(database, { ...other, key: alice })
+    await otherAlice.report({ settledBefore: 5 })
+    await startNode(database, { ...other, key: bob })
+
+    const { table, report } = await startNode(database, { key: alice })
+    assert.equal(await report({ settledBefore: 0 }), 0)
+    assert.equal(await report({ settledBefore: 20 }), 20)
+    await database.query(`${STOP_ALL_NODES} WHERE network = 'test-network'`)
+    assert.equal(await report({ settledBefore: 30, isPassive: true }), 30)
+    assert.deepEqual([await table.findLastFinalRound(), await otherAlice.table.findLastFinalRound()], [29, 4])
+  })
+
+  it("the other network's nodes don't keep a placeholder from holding the rounds open", async (t) => {
+    const database = await createTestDatabase(t)
+    const other = await startNode(database, { network: 'other' })
+    await other.table.write([priceRow({ network: 'other' })])
+    const table = openPriceTable(database, { quietPeriod: { signer: PLACEHOLDER_SIGNER, durationMs: 1_000 } })
+    await table.write([])
+    assert.equal(await table.findLastFinalRound(), -1)
+  })
+})
+
+describe('a node that has restarted', () => {
+  it('holds up the other nodes until it reports again, because its settings may have changed', async (t) => {
+    const database = await createTestDatabase(t)
+    const [aliceNode, bobNode] = [await startNode(database, { key: alice }), await startNode(database, { key: bob })]
+    await aliceNode.report({ settledBefore: 20 })
+    await database.query(STOP_ALL_NODES)
+
+    const restarted = await startNode(database, { key: alice })
+    assert.equal(await bobNode.report({ settledBefore: 20 }), 0)
+    assert.equal(await restarted.report({ settledBefore: 10 }), 10)
+  })
+
+  it("keeps the rounds final that the database's clock has made final under release 1.3", async (t) => {
+    const database = await createTestDatabase(t)
+    const table = openPriceTable(database)
+    await table.write([])
+    await database.query("INSERT INTO signer_quiet_periods VALUES ('test-network', $1, 1, 'epoch')", [alice.address])
+    const finalByClock = (await table.findLastFinalRound()) ?? assert.fail()
+
+    await startNode(database, { key: alice })
+    assert.ok(finalByClock > 0 && ((await table.findLastFinalRound()) ?? 0) >= finalByClock)
+  })
+})
+
+describe('a running node', () => {
+  it('holds up the others again after it has lowered its report, or after its row was deleted', async (t) => {
+    const database = await createTestDatabase(t)
+    const [aliceNode, bobNode] = [await startNode(database, { key: alice }), await startNode(database, { key: bob })]
+    await aliceNode.report({ settledBefore: 20 })
+    await aliceNode.report({ settledBefore: 10 })
+    assert.equal(await bobNode.report({ settledBefore: 20 }), 10)
+
+    await database.query('DELETE FROM signer_quiet_periods WHERE signer = $1', [alice.address])
+    assert.equal(await aliceNode.report({ settledBefore: 10 }), 10)
+    assert.equal(await bobNode.report({ settledBefore: 20 }), 10)
+  })
+
+  it('is held up by a node of release 1.3 until the deadline', async (t) => {
+    const database = await createTestDatabase(t)
+    const { report } = await startNode(database, { key: alice })
+    await database.query("INSERT INTO signer_quiet_periods VALUES ('test-network', $1, 1, 'epoch')", [bob.address])
+    assert.equal(await report({ settledBefore: 20, overdueBefore: 10 }), 10)
+  })
+})
