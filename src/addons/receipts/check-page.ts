@@ -53,6 +53,7 @@ export async function createCheckPage(
   const fingerprint = network.client?.pin
   const logo = new Html(await readBuildOutput('dashboard/favicon.svg'))
   const header = renderSiteHeader({ ...navigation, isSimulated: isSimulatedNetwork(network.network), logo })
+  // The fields have autocomplete="off", or a reload or Back would show signers that the script has never read.
   const { text } = html`<!doctype html>
     <html lang="en">
       <head>
@@ -87,11 +88,17 @@ export async function createCheckPage(
               This works for any network, and replaces the signers that are built into this page. Get them from a member
               of the network, never from the file or its sender.
             </p>
-            <textarea id="list" spellcheck="false" placeholder="0x…" aria-describedby="list-help"></textarea>
+            <textarea
+              id="list"
+              autocomplete="off"
+              spellcheck="false"
+              placeholder="0x…"
+              aria-describedby="list-help"
+            ></textarea>
             <p id="trust-error" class="bad" role="alert" hidden></p>
             <p>
               <label for="minimum">Signatures required, for a list of addresses</label>
-              <input id="minimum" type="number" min="1" max="999" value="3" />
+              <input id="minimum" autocomplete="off" type="number" min="1" max="999" value="3" />
             </p>
           </details>
         </main>

@@ -94,7 +94,13 @@ function hideReview(): void {
 
 async function readFile(file: File): Promise<NamedBytes> {
   requireFileSizeLimit(file.name, file.size)
-  return { name: file.name, bytes: new Uint8Array(await file.arrayBuffer()) }
+  try {
+    return { name: file.name, bytes: new Uint8Array(await file.arrayBuffer()) }
+  } catch (cause) {
+    // Chromium refuses to read a file that was saved after the user chose it, and its message blames permissions.
+    const message = `Cannot read ${file.name}. It has probably been changed or moved since you chose it. Choose the file again.`
+    throw new Error(message, { cause })
+  }
 }
 
 /** Returns the settings that the user has filled in, by option name. */

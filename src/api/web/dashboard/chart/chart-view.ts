@@ -279,7 +279,7 @@ export function createChartView(initialPage: Page) {
 function createRangeInputs(onSelect: (range: RangeId) => void): readonly HTMLInputElement[] {
   const inputs: HTMLInputElement[] = []
   for (const { id, label, name } of TIME_RANGES) {
-    const input = el('input', { type: 'radio', name: 'range', value: id, 'aria-label': name })
+    const input = el('input', { type: 'radio', name: 'range', value: id, autocomplete: 'off', 'aria-label': name })
     input.addEventListener('change', () => onSelect(id))
     getElement('ranges').append(el('label', {}, input, el('span', {}, label)))
     inputs.push(input)
