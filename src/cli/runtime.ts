@@ -7,6 +7,7 @@ import { readEnvironment } from '../config/environment.ts'
 import type { VariableKey, VariableValues } from '../config/variables.ts'
 import { systemClock } from '../lib/clock.ts'
 import { getErrorCode, isBug } from '../lib/errors.ts'
+import { hostLookups } from '../lib/host-lookups.ts'
 import { type FlushableLogger, type LoggerOptions, createLogger } from '../node/monitoring/logging/logger.ts'
 import { type StopRequest, EXIT_CODES, watchForStop } from '../node/runtime/stop-signals.ts'
 import { supportsColor } from './output/terminal.ts'
@@ -46,6 +47,7 @@ export async function runUntilStopped(
 ): Promise<never> {
   makeNonBlocking(process.stdout)
   makeNonBlocking(process.stderr)
+  hostLookups.logTo(logger.child('dns'))
   const request = watchForStop({ clock: systemClock, logger: logger.child('process') }, { deadlineMs: stopTimeoutMs })
 
   // If a stop is requested during startup, wait up to half of the timeout for startup to finish, and then abandon it. That is safe

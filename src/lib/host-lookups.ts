@@ -2,8 +2,10 @@ import dns, { type LookupAddress, type LookupOptions } from 'node:dns'
 import type { LookupFunction } from 'node:net'
 import { waitAtMost } from './async.ts'
 import { type Clock, systemClock } from './clock.ts'
+import { getErrorCode } from './errors.ts'
+import type { Logger } from './logger.ts'
 import { RecentMap } from './recent-map.ts'
-import { HOUR_MS } from './time.ts'
+import { HOUR_MS, MINUTE_MS } from './time.ts'
 
 /** A lookup that takes longer than this is slow. */
 export const SLOW_LOOKUP_MS = 500
@@ -11,10 +13,21 @@ export const SLOW_LOOKUP_MS = 500
 export const LOOKUP_TIMEOUT_MS = 12_000
 /** An older answer is never used. This is long enough to last from one round to the next. */
 const MAX_ANSWER_AGE_MS = HOUR_MS
+/** While the name servers fail, the warning is repeated this often. */
+const WARNING_INTERVAL_MS = 10 * MINUTE_MS
 /** Peers can announce any number of host names. */
 export const MAX_HOSTS = 256
 
 export const DNS_ADVICE = "check this machine's name servers (/etc/resolv.conf)"
+
+/**
+ * Whether a lookup has failed because the name servers reported an error or didn't respond. The name itself may still exist.
+ *
+ * @param code - the error code from Node.js
+ */
+export function isNameServerFailure(code: string): boolean {
+  return code === 'EAI_AGAIN' || code === 'EAI_FAIL'
+}
 
 interface Answer {
   readonly addresses: LookupAddress[]
@@ -25,8 +38,8 @@ interface Answer {
 /**
  * Looks up host names with the operating system's resolver, and keeps a slow resolver from using up the time limit of every connection.
  *
- * This is not a cache: each connection starts a lookup, or joins a running one. Only if that lookup is slow does the connection use
- * the previous answer. So a slow resolver fails at most the first attempt, and no time limit has to be extended.
+ * This is not a cache: each connection starts a lookup, or joins a running one. The connection uses the previous answer only if that
+ * lookup is slow, or if the name servers fail. So a slow resolver fails at most the first attempt, and no time limit has to be extended.
  */
 export class HostLookups {
   readonly #clock: Clock
@@ -35,13 +48,31 @@ export class HostLookups {
   readonly #answers = new RecentMap<string, Answer>({ limit: MAX_HOSTS })
   /** By host: until when a slow lookup has held up a connection, on the monotonic clock. It is Infinity during the wait. */
   readonly #delayedUntilMs = new RecentMap<string, number>({ limit: MAX_HOSTS })
+  #logger: Logger | undefined
+  /** On the monotonic clock. */
+  #warnedAtMs = -Infinity
 
   constructor(clock: Clock) {
     this.#clock = clock
   }
 
+  /** A long-running process calls this, so that it warns when it relies on previous answers because the name servers fail. */
+  logTo(logger: Logger): void {
+    this.#logger = logger
+  }
+
   /** The value for the option `lookup` of a socket or an HTTP request. */
   readonly lookup: LookupFunction = (host, options, callback) => void this.#respond(host, options, callback)
+
+  /** @throws the error of `dns.lookup` */
+  async getAddresses(host: string, { family = 0, hints = 0 }: LookupOptions): Promise<LookupAddress[]> {
+    const key = `${host} ${family} ${hints}`
+    const lookup = this.#running.get(key) ?? this.#startLookup(key, host, { family, hints })
+    const previous = this.#getPreviousAddresses(key)
+    if (previous === undefined) return this.#waitForLookup(host, lookup)
+    const addresses = await waitAtMost(this.#clock, SLOW_LOOKUP_MS, lookup)
+    return addresses === 'timeout' ? previous : addresses
+  }
 
   /** Whether a connection to this host has had to wait for DNS in the last `periodMs`. Call this to explain a timeout. */
   hasDelayed(host: string, periodMs: number): boolean {
@@ -58,22 +89,17 @@ export class HostLookups {
   }
 
   async #respond(...[host, options, callback]: Parameters<LookupFunction>): Promise<void> {
-    const result = await this.#getAddresses(host, options).catch((error: Error) => error)
+    const result = await this.getAddresses(host, options).catch((error: Error) => error)
     if (!Array.isArray(result)) return callback(result, [])
     const [first] = result
     if (options.all === true || first === undefined) return callback(null, result)
     return callback(null, first.address, first.family)
   }
 
-  async #getAddresses(host: string, { family = 0, hints = 0 }: LookupOptions): Promise<LookupAddress[]> {
-    const key = `${host} ${family} ${hints}`
-    const lookup = this.#running.get(key) ?? this.#startLookup(key, host, { family, hints })
-    const previous = this.#answers.get(key)
-    if (previous === undefined || this.#clock.now().monoMs - previous.receivedAtMs > MAX_ANSWER_AGE_MS) {
-      return this.#waitForLookup(host, lookup)
-    }
-    const addresses = await waitAtMost(this.#clock, SLOW_LOOKUP_MS, lookup)
-    return addresses === 'timeout' ? previous.addresses : addresses
+  #getPreviousAddresses(key: string): LookupAddress[] | undefined {
+    const answer = this.#answers.get(key)
+    const isUsable = answer !== undefined && this.#clock.now().monoMs - answer.receivedAtMs <= MAX_ANSWER_AGE_MS
+    return isUsable ? answer.addresses : undefined
   }
 
   #startLookup(key: string, host: string, options: LookupOptions): Promise<LookupAddress[]> {
@@ -81,16 +107,31 @@ export class HostLookups {
     dns.lookup(host, { ...options, all: true }, (error, addresses) => {
       if (error === null) {
         this.#answers.set(key, { addresses, receivedAtMs: this.#clock.now().monoMs })
-        resolve(addresses)
-      } else {
-        // An old answer must not hide that the name no longer resolves.
-        this.#answers.delete(key)
-        reject(error)
+        return resolve(addresses)
       }
+
+      const code = getErrorCode(error)
+      // An old answer must not hide that the name no longer exists.
+      if (!isNameServerFailure(code)) this.#answers.delete(key)
+      const previous = this.#getPreviousAddresses(key)
+      if (previous === undefined) return reject(error)
+      this.#warnAboutFailure(code, previous)
+      return resolve(previous)
     })
     const lookup = promise.finally(() => this.#running.delete(key))
     this.#running.set(key, lookup)
     return lookup
+  }
+
+  /** The warning doesn't mention the host's name, which can contain an API key. */
+  #warnAboutFailure(code: string, addresses: readonly LookupAddress[]): void {
+    const { monoMs } = this.#clock.now()
+    if (monoMs - this.#warnedAtMs < WARNING_INTERVAL_MS) return
+    this.#warnedAtMs = monoMs
+    this.#logger?.warn(
+      `a DNS lookup failed (${code}), so the host's last address, ${addresses[0]?.address}, is used for up to an hour: ` +
+        `${DNS_ADVICE}, and those of the host's domain`,
+    )
   }
 
   async #waitForLookup(host: string, lookup: Promise<LookupAddress[]>): Promise<LookupAddress[]> {
@@ -107,5 +148,5 @@ export class HostLookups {
   }
 }
 
-/** All connections of a process share their lookups, as they share the resolver. */
+/** All connections of a process share their lookups, as they share the resolver. The bundle of `push` has its own copy. */
 export const hostLookups = new HostLookups(systemClock)

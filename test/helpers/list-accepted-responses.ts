@@ -10,6 +10,7 @@ import { requestJson } from '../../src/client/request.ts'
 import { ChainClient } from '../../src/core/sources/chain/chain-client.ts'
 import { systemClock } from '../../src/lib/clock.ts'
 import { getRootCauseMessage } from '../../src/lib/errors.ts'
+import { fetchWithRedirects } from '../../src/lib/http/fetch-with-redirects.ts'
 import { lightFetch } from '../../src/lib/http/light-fetch.ts'
 import { SecretValue } from '../../src/lib/secrets/secret-value.ts'
 import { createCoinbaseFeed } from './core/sources/coinbase-feed.ts'
@@ -60,7 +61,9 @@ const accepted = {
   exchange: await succeeds(feed.fetch(['ETH-USD'], new AbortController().signal)),
   'timestamp server': await requestTimestamp(),
   'RPC endpoint of a node': await succeeds(new ChainClient(rpcUrl, clock, { send: lightFetch }).call('eth_chainId')),
-  'RPC endpoint of a command': await succeeds(new ChainClient(rpcUrl, clock).call('eth_chainId')),
+  'RPC endpoint of a command': await succeeds(
+    new ChainClient(rpcUrl, clock, { send: fetchWithRedirects }).call('eth_chainId'),
+  ),
   'node, from push': await succeeds(requestNode(url, '/v1/network')),
   'node, from the client': await succeeds(requestJson(url, { signal: undefined, timeoutMs: TIMEOUT_MS })),
   'node, from a command': await succeeds(new NodeApi(url).request('/v1/network')),

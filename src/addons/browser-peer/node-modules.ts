@@ -10,9 +10,6 @@ export function hash(_algorithm: 'sha256', data: Uint8Array): Uint8Array {
   return sha256(data)
 }
 
-/** Replaces `promises` from `node:dns`. Only a peer that has dialed itself looks up a name, and a browser can't be dialed. */
-export const promises = undefined
-
 /** Replaces the default export of `node:dns`, with which a node's transports look up names. A browser does that by itself. */
 // oxlint-disable-next-line import/no-default-export -- it must match the module that it replaces
 export default undefined

@@ -1,5 +1,6 @@
 import { ChainClient } from '../../core/sources/chain/chain-client.ts'
 import type { Clock } from '../../lib/clock.ts'
+import type { Fetch } from '../../lib/http/json-rpc-client.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
 import { formatList } from '../../lib/text.ts'
@@ -25,7 +26,7 @@ interface AccountGroup<Feed = PaidFeed> {
  * can have the same chain id without being the same chain.
  */
 export function groupByAccount<Feed extends PaidFeed>(
-  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+  { clock, logger, send }: { readonly clock: Clock; readonly logger: Logger; readonly send: Fetch },
   allFeeds: readonly Feed[],
 ): readonly AccountGroup<Feed>[] {
   // Accounts that use the same RPC endpoint share its client, and thereby its rate limit.
@@ -34,7 +35,7 @@ export function groupByAccount<Feed extends PaidFeed>(
   for (const feeds of Map.groupBy(allFeeds, getGroupId).values()) {
     const { key, chainId, rpc } = feeds[0] as Feed
     const clients = rpc.map((url) =>
-      getOrInsert(clientsByUrl, url.reveal(), () => new ChainClient(url, clock, { logger })),
+      getOrInsert(clientsByUrl, url.reveal(), () => new ChainClient(url, clock, { send, logger })),
     )
     const group = { key, feeds, chain: new Chain(clock, clients, chainId) }
     // This runs in the background, so that an endpoint that is down doesn't delay the other feeds.

@@ -2,6 +2,8 @@ import { latestPrice } from '../../client/index.ts'
 import { ChainError } from '../../core/sources/chain/chain-client.ts'
 import { sleepUnlessAborted } from '../../lib/backoff.ts'
 import { systemClock } from '../../lib/clock.ts'
+import { hostLookups } from '../../lib/host-lookups.ts'
+import { fetchWithRedirects } from '../../lib/http/fetch-with-redirects.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { groupByAccount } from './account-groups.ts'
 import { Account, PENDING_POLL_INTERVAL_MS, type Payer } from './account.ts'
@@ -40,6 +42,8 @@ export async function startPush(
   { logger, onFatal }: { readonly logger: Logger; readonly onFatal: (error: Error) => void },
   { feeds, address }: PushOptions,
 ): Promise<{ readonly url: string | undefined; stop(): Promise<void> }> {
+  // This bundle doesn't share its modules with the command line.
+  hostLookups.logTo(logger.child('dns'))
   const groups = createFeedGroups(feeds, logger)
   const allPushers = groups.flatMap(({ pushers }) => pushers)
   const server = address && (await startHealthServer(allPushers, address))
@@ -66,7 +70,8 @@ export async function startPush(
 function createFeedGroups(feeds: PushOptions['feeds'], logger: Logger): readonly FeedGroup[] {
   const clock = systemClock
   const groups: FeedGroup[] = []
-  for (const { key, chain, feeds: accountFeeds } of groupByAccount({ clock, logger }, feeds)) {
+  const accountGroups = groupByAccount({ clock, logger, send: fetchWithRedirects }, feeds)
+  for (const { key, chain, feeds: accountFeeds } of accountGroups) {
     const account = new Account<FeedPush>({ clock, chain }, key)
     const components = { clock, chain, account, latestPrice, fetchVersions, requestNode }
     const pushers = accountFeeds.map(

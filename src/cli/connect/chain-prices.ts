@@ -2,6 +2,7 @@ import { ChainClient, ChainError } from '../../core/sources/chain/chain-client.t
 import { ComputedPriceCache } from '../../core/sources/chain/computed-price-cache.ts'
 import { type ComputedPrice, PoolReader } from '../../core/sources/chain/pool-reader.ts'
 import { systemClock } from '../../lib/clock.ts'
+import { fetchWithRedirects } from '../../lib/http/fetch-with-redirects.ts'
 import type { SecretValue } from '../../lib/secrets/secret-value.ts'
 import { formatUtcTime } from '../../lib/text.ts'
 import { UNISWAP } from '../../protocol/uniswap-v3.ts'
@@ -34,7 +35,8 @@ export async function computeChainPrices(
   const cache = new ComputedPriceCache(rpc, oldestStartMs)
   const prices = await cache.read()
   const bar = createProgressBar(process.stderr, { logIfNotTerminal: true })
-  const pool = new PoolReader(new ChainClient(rpc, systemClock, { name: 'the --rpc endpoint' }))
+  const client = new ChainClient(rpc, systemClock, { name: 'the --rpc endpoint', send: fetchWithRedirects })
+  const pool = new PoolReader(client)
   try {
     const newestBlock = await pool.getNewestBlock()
     const remaining = selectConfirmedRounds(startTimesMs, newestBlock.timeMs).filter((startMs) => !prices.has(startMs))

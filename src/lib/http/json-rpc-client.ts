@@ -4,10 +4,11 @@ import { CodedError } from '../errors.ts'
 import { DNS_ADVICE, hostLookups } from '../host-lookups.ts'
 import { type JsonObject, isObject } from '../json.ts'
 import { tryParseJson } from '../text.ts'
+import { RedirectError } from './redirects.ts'
 import { encodeCredentials } from './url-credentials.ts'
 
 export interface FetchOptions {
-  readonly method: 'POST'
+  readonly method: 'POST' | 'GET'
   readonly headers: Readonly<Record<string, string>>
   readonly body: string
   readonly signal: AbortSignal
@@ -106,6 +107,7 @@ function createTimeoutError({ hostname }: URL, timeoutMs: number): JsonRpcTransp
 /** The original error doesn't become the cause, because it may contain secret parts of the URL. */
 function toTransportError(error: unknown): JsonRpcTransportError {
   if (error instanceof JsonRpcTransportError) return error
+  if (error instanceof RedirectError) return new JsonRpcTransportError('unreachable', error.message)
   // The message of an error from `fetch` is only "fetch failed". The useful error code is in its `cause`.
   const { message, code, cause } = error as NodeJS.ErrnoException & { readonly cause?: NodeJS.ErrnoException }
   return new JsonRpcTransportError('unreachable', cause?.code ?? code ?? message)

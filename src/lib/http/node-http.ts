@@ -1,16 +1,30 @@
 /** The HTTP client with which all commands reach nodes and archives. "Reach a node through a proxy" in docs/cli.md has its rules. */
-import { globalAgent } from 'node:https'
-import { CodedError, getRootCauseMessage } from '../errors.ts'
+import { Agent as HttpAgent } from 'node:http'
+import { Agent as HttpsAgent, globalAgent } from 'node:https'
+import { getRootCauseMessage } from '../errors.ts'
+import { hostLookups } from '../host-lookups.ts'
 import { isLoopback } from './loopback.ts'
 import { type Route, sendWithProxyFallback } from './proxy-fallback.ts'
+import {
+  MAX_REDIRECTS,
+  REDIRECT_STATUSES,
+  RedirectError,
+  createRedirectLimitError,
+  resolveRedirect,
+} from './redirects.ts'
 import { encodeCredentials } from './url-credentials.ts'
 
 /** A generous limit. The largest response is a day's price file, which is 40 MB with one-second rounds and four signers. */
 const MAX_RESPONSE_BYTES = 200_000_000
-/** The same limit as in `fetch`. */
-const MAX_REDIRECTS = 20
-const REDIRECT_STATUSES = new Set([301, 302, 303, 307, 308])
 const UNAUTHORIZED = 401
+
+/**
+ * The global agents give up on a connection after five seconds, which is how long a lookup takes if a name server is down. They
+ * also start a lookup for each request, so a name that gets no answer would hold up the lookups of all other names.
+ */
+const AGENT_OPTIONS = { keepAlive: true, timeout: 15_000, lookup: hostLookups.lookup }
+const httpAgent = new HttpAgent(AGENT_OPTIONS)
+const httpsAgent = new HttpsAgent(AGENT_OPTIONS)
 
 interface RequestOptions {
   readonly signal?: AbortSignal | undefined
@@ -33,10 +47,6 @@ export interface NodeResponse {
 interface ClientOptions {
   readonly nodes: readonly string[]
   readonly fetch: (url: string, init: RequestInit) => Promise<Response>
-}
-
-export class RedirectError extends CodedError<'bad-redirect'> {
-  override readonly name = 'RedirectError'
 }
 
 /** Appends a path such as `/v1/network` to a node's URL, which may contain credentials and a path prefix. */
@@ -64,13 +74,10 @@ export async function sendNodeRequest(url: URL, options: RequestOptions): Promis
     const location = response.headers['location']
     if (!REDIRECT_STATUSES.has(response.status) || location === undefined) return response
 
-    const next = URL.parse(location, target.href)
-    if (next === null || !/^https?:$/.test(next.protocol)) {
-      throw new RedirectError('bad-redirect', 'the server redirects to something other than an HTTP URL')
-    }
+    const next = resolveRedirect(target, location)
     target = withCredentials(next, isSameServer(target, next) ? target : undefined)
   }
-  throw new RedirectError('bad-redirect', `the server redirects more than ${MAX_REDIRECTS} times`)
+  throw createRedirectLimitError()
 }
 
 /** Explains an error status that is caused by the URL's credentials. Returns undefined for any other status. */
@@ -144,6 +151,8 @@ async function send(url: URL, route: Route, { signal, timeoutMs }: RequestOption
     // refuses ports such as 6000 and 10080.
     adapter: route === 'proxy' ? 'fetch' : 'http',
     proxy: false,
+    httpAgent,
+    httpsAgent,
     headers: hasCredentials ? { authorization: `Basic ${encodeCredentials(url)}` } : {},
     timeout: timeoutMs ?? 0,
     ...(signal && { signal }),

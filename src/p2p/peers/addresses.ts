@@ -1,10 +1,10 @@
-import { promises as dns } from 'node:dns'
 import { BlockList, isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import type { Address, PeerId } from '@libp2p/interface'
 import { peerIdFromString } from '@libp2p/peer-id'
 import { isPrivateIp } from '@libp2p/utils'
 import { multiaddr } from '@multiformats/multiaddr'
+import { hostLookups } from '../../lib/host-lookups.ts'
 
 /** The number of addresses that are dialed for one peer. */
 export const MAX_ADDRESSES_PER_PEER = 8
@@ -141,7 +141,7 @@ export function hasHostName(address: string): boolean {
 export async function resolveHostName(address: string): Promise<string[]> {
   const { family, name, rest } = PLAIN_DNS_ADDRESS.exec(address)?.groups ?? {}
   if (name === undefined) return [address]
-  const results = await dns.lookup(name, { all: true, family: Number(family) })
+  const results = await hostLookups.getAddresses(name, { family: Number(family) })
   return results.map((result) => `/ip${result.family}/${result.address}${rest}`).toSorted()
 }
 

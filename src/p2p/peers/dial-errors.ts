@@ -26,6 +26,7 @@ const CODES_BY_CAUSE: Readonly<Record<string, DialErrorCode>> = {
   ECONNREFUSED: 'refused',
   ENOTFOUND: 'unknown-name',
   EAI_AGAIN: 'unknown-name',
+  EAI_FAIL: 'unknown-name',
   EHOSTUNREACH: 'unreachable',
   ENETUNREACH: 'unreachable',
   EADDRNOTAVAIL: 'unreachable',

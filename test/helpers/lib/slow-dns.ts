@@ -1,4 +1,5 @@
 import dns, { type LookupAddress, type LookupOptions } from 'node:dns'
+import { isIP } from 'node:net'
 import type { TestContext } from 'node:test'
 import { until } from '../until.ts'
 
@@ -38,6 +39,22 @@ export function mockSlowDns(t: TestContext): SlowDns {
     },
     answer,
   }
+}
+
+/** Answers each lookup of a host name immediately. The test may change the list later. */
+export function mockDnsRecords(t: TestContext, records: readonly LookupAddress[]): void {
+  const realLookup = dns.lookup
+  t.mock.method(dns, 'lookup', (host: string, options: LookupOptions, callback: LookupCallback) => {
+    const [first] = records
+    if (isIP(host) !== 0) realLookup(host, options, callback)
+    else if (options.all === true || first === undefined) process.nextTick(callback, null, [...records])
+    else process.nextTick(callback, null, first.address, first.family)
+  })
+}
+
+/** @param code - EAI_AGAIN for name servers that fail, or ENOTFOUND for a name that doesn't exist */
+export function createLookupError(code: string): Error {
+  return Object.assign(new Error(`getaddrinfo ${code}`), { code })
 }
 
 /** Returns the URL with a host name instead of 127.0.0.1. Use each name only once, because a process remembers the answers. */

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { HostLookups, MAX_HOSTS, SLOW_LOOKUP_MS } from '../../../src/lib/host-lookups.ts'
 import { HOUR_MS, MINUTE_MS } from '../../../src/lib/time.ts'
-import { mockSlowDns } from '../../helpers/lib/slow-dns.ts'
+import { createLookupError, mockSlowDns } from '../../helpers/lib/slow-dns.ts'
 import { ManualClock } from '../../helpers/manual-clock.ts'
+import { RecordingLogger } from '../../helpers/recorders.ts'
 
 const HOST = 'prices.test'
 
@@ -42,10 +43,50 @@ describe('host lookups', () => {
 
   it("don't hide that a name has stopped resolving", async (t) => {
     const { lookUpIn } = setUp(t)
-    const error = new Error('no such name')
+    const error = createLookupError('ENOTFOUND')
     await lookUpIn(0, '127.0.0.1')
     assert.equal(await lookUpIn(5_000, error), '127.0.0.1')
     assert.equal(await lookUpIn(5_000, error), error)
+  })
+
+  for (const [what, code, ms] of [
+    ['report an error', 'EAI_AGAIN', 0],
+    ['refuse the query', 'EAI_FAIL', 0],
+    ['time out', 'EAI_AGAIN', 10_000],
+  ] as const) {
+    it(`use the previous answer for up to an hour if the name servers ${what}`, async (t) => {
+      const { clock, lookUpIn } = setUp(t)
+      const error = createLookupError(code)
+      assert.equal(await lookUpIn(ms, error), error)
+      await lookUpIn(0, '127.0.0.1')
+      assert.equal(await lookUpIn(ms, error), '127.0.0.1')
+      clock.compute(59 * MINUTE_MS)
+      assert.equal(await lookUpIn(ms, error), '127.0.0.1')
+      clock.compute(MINUTE_MS + 1)
+      assert.equal(await lookUpIn(ms, error), error)
+    })
+  }
+
+  it('report a deleted name immediately, and do not bring its address back when the name servers fail', async (t) => {
+    const { lookUpIn } = setUp(t)
+    await lookUpIn(0, '127.0.0.1')
+    for (const error of ['ENOTFOUND', 'EAI_AGAIN'].map(createLookupError)) assert.equal(await lookUpIn(0, error), error)
+  })
+
+  it('warn every ten minutes while the name servers fail, without the name, which may be a secret', async (t) => {
+    const { clock, lookups, lookUpIn } = setUp(t)
+    const logger = new RecordingLogger()
+    lookups.logTo(logger)
+    const error = createLookupError('EAI_AGAIN')
+    await lookUpIn(0, '127.0.0.1')
+    await lookUpIn(10_000, error)
+    await lookUpIn(0, error)
+    assert.equal(logger.at('warn').length, 1)
+    clock.compute(10 * MINUTE_MS)
+    await lookUpIn(0, error)
+    assert.equal(logger.at('warn').length, 2)
+    assert.match(logger.at('warn').join(), /EAI_AGAIN.*127\.0\.0\.1.*resolv\.conf/)
+    assert.ok(!logger.at('warn').join().includes(HOST))
   })
 
   it('forget the oldest answer if there are too many hosts', async (t) => {

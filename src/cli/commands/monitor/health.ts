@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { isObject } from '../../../lib/json.ts'
-import { RedirectError, getStatusAdvice } from '../../../lib/http/node-http.ts'
+import { getStatusAdvice } from '../../../lib/http/node-http.ts'
+import { RedirectError } from '../../../lib/http/redirects.ts'
 import { escapeUnprintable, tryParseJson } from '../../../lib/text.ts'
 import { EXIT_CODES } from '../../../node/runtime/stop-signals.ts'
 import { type NetworkResponse, type NodeApi, findNode, listWarnings } from '../../connect/node-api.ts'

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
-import { promises as dns } from 'node:dns'
 import { afterEach, describe, it } from 'node:test'
 import { Libp2pNetwork, type TestNode, waitUntilAllConnected } from '../../../helpers/p2p/libp2p-network.ts'
 import { until } from '../../../helpers/until.ts'
+import { mockDnsRecords } from '../../../helpers/lib/slow-dns.ts'
 
 /** Every node publishes a message, and receives the messages of all others. */
 async function exchangeMessages(nodes: readonly TestNode[], text: string): Promise<void> {
@@ -113,7 +113,7 @@ describe('peer discovery', { timeout: 300_000 }, () => {
       await first.stop()
       const port = first.address.split('/')[4]
       const records = [{ address: '127.0.0.1', family: 4 }]
-      t.mock.method(dns, 'lookup', async () => records)
+      mockDnsRecords(t, records)
       const node = await network.startNode({ listen: [first.address], bootstrap: [`/dns4/localhost/tcp/${port}`] })
       await until(
         () => node.logger.at('info').some((line) => line.includes('is this node itself')),

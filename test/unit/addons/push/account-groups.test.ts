@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { type TestContext, describe, it } from 'node:test'
+import { describe, it } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { groupByAccount } from '../../../../src/addons/push/account-groups.ts'
 import type { Payer } from '../../../../src/addons/push/account.ts'
@@ -21,19 +21,19 @@ function createFeed(endpoints: readonly string[], options: Partial<Payer> = {}):
 }
 
 /** Groups feeds, whose addresses are 0xfeed0, 0xfeed1 and so on. Each group then polls its chain and sends a transaction. */
-async function group(t: TestContext, ...payers: readonly Payer[]) {
+async function group(...payers: readonly Payer[]) {
   const contactedHosts = new Set<string>()
-  t.mock.method(globalThis, 'fetch', async (url: string, { body }: { readonly body: string }) => {
+  async function send(url: string, { body }: { readonly body: string }): Promise<Response> {
     const { host } = new URL(url)
     contactedHosts.add(host)
     const { id, method } = JSON.parse(body)
     const block = { number: '0x1', timestamp: '0x1', baseFeePerGas: '0x1' }
     return Response.json({ id, result: method === 'eth_chainId' ? CHAIN_IDS[host] : block })
-  })
+  }
   const logger = new RecordingLogger()
   const clock = { ...systemClock, sleep: () => Promise.resolve() }
   const allFeeds = Array.from(payers, (payer, index) => ({ ...payer, feed: `0xfeed${index}` as Address }))
-  const groups = groupByAccount({ clock, logger }, allFeeds)
+  const groups = groupByAccount({ clock, logger, send }, allFeeds)
   await setImmediate()
   const warningsBeforePoll = logger.at('warn')
 
@@ -48,30 +48,25 @@ async function group(t: TestContext, ...payers: readonly Payer[]) {
 }
 
 describe('groupByAccount', () => {
-  it("never uses another feed's endpoints, and warns about feeds that can't take turns", async (t) => {
-    const { hosts, warnings } = await group(t, createFeed(['a']), createFeed(['b'], { chainId: 1n }))
+  it("never uses another feed's endpoints, and warns about feeds that can't take turns", async () => {
+    const { hosts, warnings } = await group(createFeed(['a']), createFeed(['b'], { chainId: 1n }))
     assert.deepEqual(hosts, [['a.invalid'], ['b.invalid']])
     assert.deepEqual(warnings.join().match(/0xfeed\d/g), ['0xfeed0', '0xfeed1'])
   })
 
-  it('warns before any endpoint has responded if the feeds specify their chain', async (t) => {
+  it('warns before any endpoint has responded if the feeds specify their chain', async () => {
     const onEthereum = { chainId: 1n }
-    const { warningsBeforePoll } = await group(t, createFeed(['a'], onEthereum), createFeed(['a', 'b'], onEthereum))
+    const { warningsBeforePoll } = await group(createFeed(['a'], onEthereum), createFeed(['a', 'b'], onEthereum))
     assert.equal(warningsBeforePoll.length, 1)
   })
 
-  it('keeps other keys and other chains apart', async (t) => {
-    const { sizes, warnings } = await group(
-      t,
-      createFeed(['a']),
-      createFeed(['polygon']),
-      createFeed(['a'], { key: bob }),
-    )
+  it('keeps other keys and other chains apart', async () => {
+    const { sizes, warnings } = await group(createFeed(['a']), createFeed(['polygon']), createFeed(['a'], { key: bob }))
     assert.deepEqual([sizes, warnings], [[1, 1, 1], []])
   })
 
-  it('ignores the order of the endpoints, and duplicates', async (t) => {
-    const { sizes, warnings } = await group(t, createFeed(['a', 'b']), createFeed(['b', 'a', 'b']))
+  it('ignores the order of the endpoints, and duplicates', async () => {
+    const { sizes, warnings } = await group(createFeed(['a', 'b']), createFeed(['b', 'a', 'b']))
     assert.deepEqual([sizes, warnings], [[2], []])
   })
 })

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { promises as dns } from 'node:dns'
 import { type TestContext, describe, it } from 'node:test'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import type { PeerId } from '@libp2p/interface'
@@ -16,6 +15,7 @@ import { defer } from '../../../helpers/defer.ts'
 import { createPeerStoreInMemory } from '../../../helpers/p2p/libp2p-network.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
+import { mockDnsRecords } from '../../../helpers/lib/slow-dns.ts'
 
 const BOOTSTRAP = '/ip4/10.0.0.1/tcp/8000'
 
@@ -226,7 +226,7 @@ describe('PeerManager: bootstrap addresses', () => {
   })
 
   it('stops dialing a host name that only leads to itself once it has a peer, and does not report it as unreachable', async (t) => {
-    t.mock.method(dns, 'lookup', async () => [{ address: '10.0.0.1', family: 4 }])
+    mockDnsRecords(t, [{ address: '10.0.0.1', family: 4 }])
     const host = new FakeHost()
     host.online.set(getAddress(SELF), SELF).set(BOOTSTRAP.replace('8000', '1'), SELF)
     const { clock, logger, manager } = startManager(t, { host, bootstrapAddresses: [getAddress(SELF)] })

@@ -1,0 +1,33 @@
+import type { FetchOptions, FetchResponse } from './json-rpc-client.ts'
+import { lightFetch } from './light-fetch.ts'
+import { MAX_REDIRECTS, REDIRECT_STATUSES, createRedirectLimitError, resolveRedirect } from './redirects.ts'
+
+/** After these redirects, the request is repeated. After the others, the response is fetched with GET. */
+const REPEAT_STATUSES = new Set([307, 308])
+
+/**
+ * Sends the commands' requests to RPC endpoints. The real `fetch` accepts no `lookup` function, so with it, an endpoint whose name
+ * gets no answer from DNS would hold up all others. As with `fetch`, a redirect to another origin doesn't get the password.
+ */
+export async function fetchWithRedirects(url: string, options: FetchOptions): Promise<FetchResponse> {
+  let target = new URL(url)
+  let { method, body } = options
+  const headers = { ...options.headers }
+  for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
+    const response = await lightFetch(target.href, { method, headers, body, signal: options.signal })
+    const location = response.headers.get('location')
+    if (!REDIRECT_STATUSES.has(response.status) || location === null) return response
+
+    // The connection is only released once the body has been read.
+    await response.text()
+    const next = resolveRedirect(target, location)
+    if (next.origin !== target.origin) delete headers['authorization']
+    if (!REPEAT_STATUSES.has(response.status)) {
+      method = 'GET'
+      body = ''
+      delete headers['content-type']
+    }
+    target = next
+  }
+  throw createRedirectLimitError()
+}
