@@ -3,7 +3,7 @@ import { access, constants } from 'node:fs/promises'
 import { isIPv6 } from 'node:net'
 import * as v from 'valibot'
 import type { ApiJson } from '../../api/schemas/api-schemas.ts'
-import { getErrorCode, getRootCauseMessage } from '../../lib/errors.ts'
+import { getErrorCode } from '../../lib/errors.ts'
 import { toFullPath } from '../../lib/full-path.ts'
 import { isObject } from '../../lib/json.ts'
 import { getStatusAdvice, resolveNodeUrl, sendNodeRequest } from '../../lib/http/node-http.ts'
@@ -12,6 +12,7 @@ import { escapeUnprintable, tryParseJson } from '../../lib/text.ts'
 import { CommandError } from '../errors.ts'
 import type { NodeFlags } from '../options/flags.ts'
 import { readVariables } from '../runtime.ts'
+import { getConnectionAdvice } from './connection-advice.ts'
 import { findHttpAddresses, getSearchDirectories } from './local-nodes.ts'
 
 /** This is several times a node's database timeout, so that we receive the node's error message instead of timing out first. */
@@ -83,9 +84,8 @@ export class NodeApi {
     } catch (cause) {
       const code = getErrorCode(cause)
       const codeSuffix = code === undefined ? '' : ` (${code})`
-      throw new CommandError(`no response from ${redactUrls(url.href)}${codeSuffix}: ${getConnectionAdvice(cause)}`, {
-        cause,
-      })
+      const advice = getConnectionAdvice(cause, url)
+      throw new CommandError(`no response from ${redactUrls(url.href)}${codeSuffix}: ${advice}`, { cause })
     }
   }
 
@@ -188,21 +188,6 @@ async function findRespondingNode(urls: readonly string[]): Promise<NodeApi> {
     }
   }
   throw errors[0]
-}
-
-function getConnectionAdvice(error: unknown): string {
-  const errorCode = getErrorCode(error) ?? ''
-  if (errorCode === 'bad-redirect') return `${getRootCauseMessage(error)}: check the URL, and any reverse proxy`
-  // axios reports this code for every failure of `fetch`, which only requests through a proxy use.
-  if (errorCode === 'ERR_NETWORK') {
-    return `${getRootCauseMessage(error)}, and a direct connection failed too: check the URL, HTTP_PROXY and HTTPS_PROXY`
-  }
-  // These are the only errors which prove that the node isn't running, or that the URL is wrong.
-  if (/ECONNREFUSED|ENOTFOUND|EAI_AGAIN/.test(errorCode)) return 'start the node, or specify another one with --url URL'
-  if (/EPROTO|CERT|SIGNATURE/.test(errorCode)) {
-    return 'use http:// if the node does not use TLS, or add its certificate authority to NODE_EXTRA_CA_CERTS'
-  }
-  return 'the node may be running but too busy to respond in time: try again, or check its log'
 }
 
 /** Joins an error response's message with its errors for individual parameters, skipping any that the message already contains. */
