@@ -7,6 +7,7 @@ import { type TestContext, describe, it } from 'node:test'
 import { migrate } from '../../../src/db/schema/migrations.ts'
 import { openShell, skip as withoutPgDump } from '../../helpers/db/backup-shell.ts'
 import { setForDatabase } from '../../helpers/db/database-settings.ts'
+import { startHostedPostgres } from '../../helpers/db/hosted-postgres.ts'
 import { createHistory, network, skip } from '../../helpers/db/old-rows.ts'
 import { query } from '../../helpers/db/postgres-server.ts'
 import { createTestDatabase, startOwnPostgres } from '../../helpers/db/postgres.ts'
@@ -79,6 +80,19 @@ async function openShellWithPsqlrc(t: TestContext) {
   await writeFile(join(shell.directory, 'psqlrc'), '\\set AUTOCOMMIT off\n')
   return (commands: string, url: string) => shell.succeed(`export PSQLRC=psqlrc; ${commands}`, url)
 }
+
+describe('an administrator without ADMIN on prices_reader', { skip }, () => {
+  it("gets an error for the role's settings, but only after the privileges have been granted", async (t) => {
+    const { adminUrl, superuserUrl } = await startHostedPostgres(t, 'rds')
+    await migrate({ logger: new RecordingLogger() }, { url: adminUrl })
+    await query(superuserUrl, 'CREATE ROLE prices_reader LOGIN')
+    const { exitCode, stderr } = await runSqlFile(adminUrl, 'prices-reader.sql', { variables: ['ON_ERROR_STOP=1'] })
+    assert.equal(exitCode, 3)
+    assert.match(stderr, /permission denied to alter role/)
+    const granted = await query(adminUrl, "SELECT WHERE has_table_privilege('prices_reader', 'prices', 'SELECT')")
+    assert.equal(granted.length, 1)
+  })
+})
 
 describe('AUTOCOMMIT off in .psqlrc', { skip }, () => {
   it('does not undo the role files and rate.sql', async (t) => {

@@ -43,6 +43,19 @@ describe('AUTOCOMMIT off in .psqlrc', () => {
   })
 })
 
+describe('an SQL editor, which sends a whole file at once', () => {
+  for (const file of ['prices-migrator', 'prices-writer', 'prices-reader', 'rate']) {
+    it(`can still use its connection after ${file}.sql has failed`, async (t) => {
+      const database = await createTestDatabase(t, { migrated: false })
+      const client = new Client((await database.createRole()).url)
+      await client.connect()
+      database.defer(() => client.end())
+      await assert.rejects(client.query(readRepositoryFile(`sql/${file}.sql`)))
+      assert.equal((await client.query('SELECT 1')).rowCount, 1)
+    })
+  }
+})
+
 async function createReader(t: TestContext) {
   const database = await createTestDatabase(t, { migrated: false })
   await database.query(`
