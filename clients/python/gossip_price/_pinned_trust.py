@@ -14,6 +14,7 @@ from ._errors import NodeError, to_price_error
 from ._next_address import start_in_thread
 from ._request import request_from_all_nodes, request_json
 from ._settings import Settings, SignerRounds
+from ._stop_event import wait_for_result
 from ._types import NodeProblem
 from ._versions import CONFLICT_ADVICE, SignedVersion, VersionConflictError, get_version_ids, verify_pinned_chain
 
@@ -39,7 +40,7 @@ def refresh_trust(settings: Settings) -> Settings:
     # again. Signal handlers don't run in other threads.
     verification = start_in_thread(partial(verify_pinned_chain, all_versions, settings.pin, settings.versions))
     try:
-        chain = verification.result()
+        chain = wait_for_result(verification)
     except VersionConflictError as conflict:
         raise to_price_error(_describe_conflict(versions_by_node, conflict)) from None
     if not chain:

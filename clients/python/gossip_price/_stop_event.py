@@ -2,15 +2,17 @@
 
 Python can't wait for two things at a time, so the event is polled. Only its `is_set` is called, which takes no lock, so a
 signal handler may set it too.
+
+The waits have short steps even without an event, because on Windows, Ctrl-C doesn't end a wait for a lock.
 """
 
 from __future__ import annotations
 
-import math
 import queue
 import threading
 import time
 from collections.abc import Iterator
+from concurrent.futures import Future, wait
 from typing import TypeVar
 
 _Item = TypeVar("_Item")
@@ -28,12 +30,12 @@ def raise_if_stopped(stop_event: threading.Event | None) -> None:
 
 
 def limit_wait(seconds: float, stop_event: threading.Event | None) -> float:
-    """Returns how many of the seconds may pass before the event must be checked again.
+    """Returns how many of the seconds may pass before the event and Ctrl-C must be checked again.
 
     :raises StoppedError: if the event is set
     """
     raise_if_stopped(stop_event)
-    return seconds if stop_event is None else min(seconds, _POLL_SECONDS)
+    return min(seconds, _POLL_SECONDS)
 
 
 def sleep_unless_stopped(seconds: float, stop_event: threading.Event | None) -> None:
@@ -55,10 +57,17 @@ def get_unless_stopped(items: queue.Queue[_Item], deadline: float, stop_event: t
         remaining = max(0.0, deadline - time.monotonic())
         step = limit_wait(remaining, stop_event)
         try:
-            return items.get(timeout=None if step == math.inf else step)
+            return items.get(timeout=step)
         except queue.Empty:
             if step == remaining:
                 raise
+
+
+def wait_for_result(future: Future[_Item]) -> _Item:
+    """Like `future.result()`, but Ctrl-C ends it on every system."""
+    while not future.done():
+        wait([future], _POLL_SECONDS)
+    return future.result()
 
 
 def yield_unless_stopped(items: list[_Item], stop_event: threading.Event | None) -> Iterator[_Item]:

@@ -3,14 +3,20 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Iterator
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import replace
+from typing import TypeVar
 
 from ._errors import NodeError
 from ._settings import Settings
+from ._stop_event import wait_for_result
 from ._types import PriceError
+
+_Item = TypeVar("_Item")
+_Result = TypeVar("_Result")
 
 
 @contextmanager
@@ -38,3 +44,14 @@ def open_thread_pool(size: int) -> Iterator[ThreadPoolExecutor]:
         raise
     finally:
         pool.shutdown(wait=False, cancel_futures=True)
+
+
+def map_in_pool(pool: ThreadPoolExecutor, action: Callable[[_Item], _Result], items: Iterable[_Item]) -> Iterator[_Result]:
+    """Like `pool.map`, but Ctrl-C ends it on every system."""
+    tasks = deque(pool.submit(action, item) for item in items)
+    try:
+        while tasks:
+            yield wait_for_result(tasks.popleft())
+    finally:
+        for task in tasks:
+            task.cancel()

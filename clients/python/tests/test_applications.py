@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import _thread
 import inspect
 import json
 import math
@@ -26,6 +27,7 @@ import test_calls
 from gossip_price import PriceError, _eip712, _final_round_checker, _query_nodes, _watch_prices, watch_prices
 from gossip_price._pinned_trust import refresh_trust
 from gossip_price._settings import parse_settings
+from gossip_price._thread_pool import map_in_pool, open_thread_pool
 from gossip_price._versions import verify_pinned_chain
 from test_clients import VERSIONS
 from test_past import FIRST, INTERVAL, LAST, OPTIONS, ROUNDS, ROWS, SIGNER, Nodes
@@ -310,6 +312,58 @@ class TimeLimitTest(unittest.TestCase):
                 if thread.is_alive():
                     thread.join(TIMEOUT_SECONDS)
         self.assertLessEqual(nodes.requests["node"], 2)
+
+
+class CtrlCTest(unittest.TestCase):
+    """Like Ctrl-C on Windows, `interrupt_main` takes effect only once the main thread wakes up by itself."""
+
+    def setUp(self) -> None:
+        self.nodes = serve(self, Nodes())
+        self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
+        patched = patch.object(_watch_prices, "follow_rounds", lambda *arguments: None)
+        patched.start()
+        self.addCleanup(patched.stop)
+
+    def assert_wakes_up_within_a_second(self, action: Callable[[], Any]) -> None:
+        """Checks the limit of each wait in the main thread, and presses Ctrl-C once a wait has reached its limit."""
+        wait = threading.Condition.wait
+
+        def interrupt_wait(condition: threading.Condition, timeout: float | None = None) -> bool:
+            is_starting_thread = any(frame.function == "start" for frame in inspect.stack(0)[1:3])
+            if threading.current_thread() is not threading.main_thread() or is_starting_thread or timeout == 0:
+                return wait(condition, timeout)
+            self.assertLess(math.inf if timeout is None else timeout, 1)
+            if wait(condition, timeout):
+                return True
+            _thread.interrupt_main()
+            return False
+
+        with patch.object(threading.Condition, "wait", interrupt_wait), self.assertRaises(KeyboardInterrupt):
+            action()
+
+    def test_stops_a_watcher_that_waits_for_the_next_round(self) -> None:
+        watcher = watch_prices("ETH-USD", **OPTIONS, nodes=[self.nodes.add("node")], max_age=86_400)
+        next(watcher)
+        self.assert_wakes_up_within_a_second(lambda: list(watcher))
+
+    def test_stops_any_call_while_a_node_hangs(self) -> None:
+        has_ended = threading.Event()
+        self.addCleanup(has_ended.set)
+        node = self.nodes.add("hanging", responds=lambda number: not has_ended.wait())
+        options = OPTIONS | {"nodes": [node], "timeout": 3_600}
+
+        def map_hanging_task() -> None:
+            with open_thread_pool(1) as pool:
+                list(map_in_pool(pool, has_ended.wait, [TIMEOUT_SECONDS]))
+
+        calls: dict[str, Callable[[], Any]] = {
+            "watcher": lambda: list(watch_prices("ETH-USD", **options)),
+            "request": lambda: gossip_price._request.request_json(f"{node}/v1/prices", TIMEOUT_SECONDS),
+            "pool": map_hanging_task,
+        }
+        for name, call in calls.items():
+            with self.subTest(name):
+                self.assert_wakes_up_within_a_second(call)
 
 
 class TimeoutTest(unittest.TestCase):
