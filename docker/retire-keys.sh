@@ -63,3 +63,10 @@ docker compose --progress quiet run --rm --no-deps -T --workdir / --entrypoint s
     mv "data/$node/signing-key.json" "data/$node/signing-key.password" "data/$node/$folder"
     echo "The old key of $node, $address, is now in /data/$node/$folder."
   done' retire-keys "replaced-$(print_time)" "$@" < /dev/null
+
+for node in $signers; do
+  case " $* " in
+    *" $node "*) ;;
+    *) echo "$node keeps its key, which stays trusted." ;;
+  esac
+done

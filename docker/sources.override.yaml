@@ -10,4 +10,4 @@ services:
   node1: *sources
   node2: *sources
   node3: *sources
-  node4: *sources
+  node4: *sources # and any further signers

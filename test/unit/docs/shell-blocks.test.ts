@@ -52,6 +52,13 @@ it("each psql on the user's machine ignores .psqlrc if it changes data, or if it
   )
 })
 
+it("no command lists Compose's signers by name, because it would leave out a fifth one", () => {
+  assert.deepEqual(
+    findShellLines((line) => /\bnode1 node2\b/.test(line)),
+    [],
+  )
+})
+
 it('each curl and fetch in the manual and the examples has a time limit', () => {
   const pages = listDocuments().filter((path) => path !== 'CHANGELOG.md')
   const requests = [...pages, ...listPackagedFiles('examples')].flatMap((path) =>
