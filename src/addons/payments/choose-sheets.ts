@@ -1,6 +1,6 @@
 import { formatList } from '../../lib/text.ts'
 import { isCurrency } from './cells/assets.ts'
-import { isDate } from './cells/dates.ts'
+import { isDate, parseMonth } from './cells/dates.ts'
 import { parseAnyDecimal } from './cells/decimals.ts'
 import { compileTerms, normalizeText } from './cells/vocabulary.ts'
 import { type Cell, type Grid, SpreadsheetError, type Spreadsheet, hasContent, isFilled } from './files/grid.ts'
@@ -22,7 +22,7 @@ const REFERENCE_SHEETS = compileTerms(`price, prices, rates, quotes, holding, ho
 /** The other words that such a name may have. With any further word, as in "Acme Holdings", it is an ordinary name. */
 const REFERENCE_QUALIFIERS =
   compileTerms(`my, our, and, daily, monthly, year, end, current, closing, historic*, history,
-  market, exchange, fx, spot, crypto, coin, token, list, data, table`)
+  market, exchange, fx, spot, crypto, coin, token, list, data, table, q, fy`)
 
 interface SheetOptions {
   readonly answers?: Answers | undefined
@@ -46,6 +46,11 @@ export function chooseGrids(name: string, file: Spreadsheet, { answers, mappingF
 
   const isMapped = ({ sheet }: Grid): boolean => mappingFile?.tables.some((mapping) => mapping.sheet === sheet) === true
   const visible = nonEmpty.filter((grid) => !isSkipped(grid, mappingFile) && (grid.isHidden !== true || isMapped(grid)))
+  if (visible.length === 0 && nonEmpty.some((grid) => isSkipped(grid, mappingFile))) {
+    throw new SpreadsheetError(
+      `${name}: the saved mapping skips its sheets. Remove them from "skipSheets" in the mapping file`,
+    )
+  }
   const withoutSummaries = visible.filter((grid) => isMapped(grid) || !isSummary(grid))
   return withoutSummaries.length > 0 ? withoutSummaries : visible
 }
@@ -62,7 +67,11 @@ function isReferenceSheet({ sheet }: Grid): boolean {
   const words = normalizeText(sheet).match(/\p{L}+/gu) ?? []
   const otherWords = words.filter((word) => !REFERENCE_SHEETS.test(word))
   const hasReferenceWord = otherWords.length < words.length
-  return hasReferenceWord && otherWords.every((word) => REFERENCE_QUALIFIERS.test(word) || isCurrency(word))
+  return hasReferenceWord && otherWords.every(isQualifier)
+}
+
+function isQualifier(word: string): boolean {
+  return REFERENCE_QUALIFIERS.test(word) || isCurrency(word) || parseMonth(word) > 0
 }
 
 function isOrdinary(grid: Grid): boolean {
@@ -74,8 +83,8 @@ function splitNames(list: string): readonly string[] {
 }
 
 /**
- * Finds the sheets of a file that a comma-separated list specifies. Upper and lower case don't matter, just as in Excel. A
- * sheet's name can contain commas, and then takes up several items of the list.
+ * Finds the sheets of a file that a comma-separated list specifies. Upper and lower case don't matter, just as in
+ * Excel. A sheet's name can contain commas, and then takes up several items of the list.
  *
  * @returns the sheets, and the positions of the items that specify them
  */
@@ -95,7 +104,9 @@ function matchSheetList(list: string, file: Spreadsheet): { grids: Set<Grid>; po
   return { grids, positions }
 }
 
-/** @throws {SpreadsheetError} if `--sheet` lists a name that none of the workbooks has. A typo would leave out payments. */
+/**
+ * @throws {SpreadsheetError} if `--sheet` lists a name that none of the workbooks has. A typo would leave out payments.
+ */
 export function requireListedSheets(list: string, files: readonly Spreadsheet[]): void {
   const grids = files.flatMap((file) => file.grids).filter(({ sheet }) => sheet !== undefined)
   if (grids.length === 0) return
@@ -114,7 +125,10 @@ export function findReferenceSheets(sheets: readonly PaymentSheet[]): readonly P
   return sheets.filter((sheet) => isReferenceSheet(sheet.grid) && mayHavePayments(sheet))
 }
 
-/** Asks whether some of the sheets are to be read. Both answers list all other sheets, because `--sheet` applies to every file. */
+/**
+ * Asks whether some of the sheets are to be read. Both answers list all other sheets, because `--sheet` applies to
+ * every file.
+ */
 export function createSheetQuestion(doubtful: readonly PaymentSheet[], sheets: readonly PaymentSheet[]): Question {
   const others = sheets.filter((sheet) => !doubtful.includes(sheet))
   const names = formatList(listSheetNames(doubtful).map((name) => `"${name}"`))
@@ -126,13 +140,19 @@ function listSheetNames(sheets: readonly PaymentSheet[]): readonly string[] {
   return [...new Set(sheets.flatMap(({ grid }) => grid.sheet ?? []))]
 }
 
-/** Returns the sheets with numbers that are left out only because the mapping file says so, and not because of their name. */
+/**
+ * Returns the sheets with numbers that are left out only because the mapping file says so, and not because of their
+ * name.
+ */
 export function listSkippedByMapping(file: Spreadsheet, { answers, mappingFile }: SheetOptions): readonly Grid[] {
   if (answers?.sheet !== undefined) return []
   return file.grids.filter((grid) => isSkipped(grid, mappingFile) && isOrdinary(grid) && hasNumbers(grid))
 }
 
-/** Whether a sheet has a number other than zero. A month that has yet to be filled in has none, even with a row of totals. */
+/**
+ * Whether a sheet has a number other than zero. A month that has yet to be filled in has none, even with a row of
+ * totals.
+ */
 export function hasNumbers({ rows }: Grid): boolean {
   // A row with a single cell is a title, which may be a year.
   return rows.some((cells) => cells.some(isNonZeroNumber) && cells.filter(isFilled).length > 1)

@@ -25,7 +25,7 @@ function normalizeWord(text: string): string {
 }
 
 /** Returns the number of a month from its name or an unambiguous prefix. It returns 0 for any other word. */
-function parseMonth(word: string): number {
+export function parseMonth(word: string): number {
   const normalized = normalizeWord(word)
   // Excel abbreviates the German "März" differently from `Intl`.
   if (normalized === 'mrz') return 3

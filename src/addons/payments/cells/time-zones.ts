@@ -140,19 +140,19 @@ export function findZoneInText(text: string): WrittenZone | undefined {
   return findZoneByCity(city)
 }
 
-/** West of Greenwich, Binance writes `UTC--6`. A colon is not allowed in a file name on Windows, so browsers replace it. */
-const OFFSET_IN_FILE_NAME =
-  /(?:UTC|GMT) ?(?:(?<sign>\+|--?)(?<hours>\d\d?)(?:[:_.-]?(?<minutes>00|30|45)|(?<half>\.5))?)?/
-const ZONE_IN_PARENTHESES = new RegExp(`\\(${OFFSET_IN_FILE_NAME.source}\\)`, 'i')
-const ZONE_AS_WORD = new RegExp(`(?<=^|[ _.-])${OFFSET_IN_FILE_NAME.source}(?=[ _.]|$)`)
-/** Matches a time of day, such as `14-05-06`, `14h05` or the end of `202611251405`, right before a zone. */
-const TIME_BEFORE_ZONE = /(?:[ T_]\d\d[:_.h-]\d\d(?:[:_.-]\d\d)?|[ T_-]\d{6}|\d{12})(?:\.\d+)?[ _-]?(?:UTC|GMT)/
+/** West of Greenwich, Binance writes `UTC--6`. Browsers replace the colon, which Windows doesn't allow in a name. */
+const OFFSET_IN_FILE_NAME = /(?:UTC|GMT) ?(?<sign>\+|--?)(?<hours>\d\d?)(?:[:_.-]?(?<minutes>00|30|45)|(?<half>\.5))?/
+const OFFSET_IN_PARENTHESES = new RegExp(`\\(${OFFSET_IN_FILE_NAME.source}\\)`, 'i')
+/** In `sales-UTC-11`, 11 may be the month, so the word must not follow a hyphen. */
+const OFFSET_AS_WORD = new RegExp(`(?<=^|[ _]|-(?=...\\+))${OFFSET_IN_FILE_NAME.source}(?=[ _.]|$)|\\(UTC\\)`)
+const DIGITS_IN_DATE = 8
 
 /** Finds the offset in a file name such as `history(UTC+7).csv`, and returns it in the form `+07:00`, or as `UTC`. */
 export function findZoneInFileName(name: string): string | undefined {
-  let match = ZONE_IN_PARENTHESES.exec(name)
-  // Without parentheses, a zone after a time only says when the file was created, and in `sales-UTC-11`, 11 may be the month.
-  if (match === null && !TIME_BEFORE_ZONE.test(name) && !/-(?:UTC|GMT)-\d/.test(name)) match = ZONE_AS_WORD.exec(name)
+  const asWord = OFFSET_AS_WORD.exec(name)
+  // After a date and a time, a zone only says when the file was created, unless it is in Binance's notation.
+  const followsTime = name.slice(0, asWord?.index).replace(/\D/g, '').length > DIGITS_IN_DATE
+  const match = OFFSET_IN_PARENTHESES.exec(name) ?? (followsTime ? null : asWord)
   if (match === null) return undefined
 
   const { sign = '+', hours = '0', minutes = '00', half } = match.groups ?? {}

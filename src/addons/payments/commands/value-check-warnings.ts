@@ -1,4 +1,6 @@
-/** The warnings of `gossip-price value --check` about what it has not compared, or has compared in the wrong currency. */
+/**
+ * The warnings of `gossip-price value --check` about what it has not compared, or has compared in the wrong currency.
+ */
 
 import { formatList } from '../../../lib/text.ts'
 import { formatRowNumbers } from '../files/grid.ts'
@@ -18,7 +20,7 @@ interface CheckWarning {
 const MAX_LISTED_REASONS = 8
 
 export function listCheckWarnings(
-  { column, ignoredColumns, otherCurrencies, unchecked }: CheckedPrices,
+  { column, ignoredColumns, unknownNames, otherCurrencies, unchecked }: CheckedPrices,
   { pair, hasRates }: { readonly pair: string; readonly hasRates: boolean },
 ): readonly CheckWarning[] {
   const [, currency] = pair.split('-')
@@ -37,6 +39,10 @@ export function listCheckWarnings(
   }
   for (const { name } of ignoredColumns) {
     const message = `--check reads one column, so it ignored "${name}". Check each column on its own, for example with --check ${quoteArgument(name)}`
+    warnings.push({ code: 'ignored-column', message })
+  }
+  for (const name of unknownNames) {
+    const message = `--check lists "${name}", but there is no such column. Only "${column.name}" was checked`
     warnings.push({ code: 'ignored-column', message })
   }
   return [...warnings, ...listUncheckedWarnings(unchecked)]

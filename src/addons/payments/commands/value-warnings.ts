@@ -1,8 +1,11 @@
-/** Warns about what `gossip-price value` has assumed: the directions of words such as "payout", and which rows are duplicates. */
+/**
+ * Warns about what `gossip-price value` has assumed: the directions of words such as "payout", and which rows are
+ * duplicates.
+ */
 
 import { printNote } from '../../../cli/output/terminal.ts'
 import { getDecimalPlaces } from '../cells/currencies.ts'
-import { formatGrouped, sumDecimals } from '../cells/money.ts'
+import { formatGrouped, negateDecimal, sumDecimals } from '../cells/money.ts'
 import type { DuplicateWarning, Payment, PaymentSheet } from '../mapping/apply-mapping.ts'
 import { type Guess, formatOption, quoteArgument } from '../mapping/questions.ts'
 import { formatRowKey } from '../mapping/row-overrides.ts'
@@ -94,7 +97,7 @@ function computeReversedTotals(
   const [, currency = ''] = pair.split('-')
   const affectedSet = new Set(reversed.flatMap(({ affected }) => affected))
   const reverseIfAffected = (payment: CountedPayment, decimal: string): string =>
-    affectedSet.has(payment) ? negate(decimal) : decimal
+    affectedSet.has(payment) ? negateDecimal(decimal) : decimal
 
   const amount = sumDecimals(counted.map((entry) => reverseIfAffected(entry, entry.payment.amount)))
   const values = counted.flatMap((entry) => (entry.value === undefined ? [] : reverseIfAffected(entry, entry.value)))
@@ -143,7 +146,10 @@ interface DuplicateWarningJson extends Pick<DuplicateWarning, 'code' | 'rows'> {
   readonly table: string
 }
 
-/** Prints each warning about rows that may or may not be duplicates to standard error, and returns the warnings for `--json`. */
+/**
+ * Prints each warning about rows that may or may not be duplicates to standard error, and returns the warnings for
+ * `--json`.
+ */
 export function warnAboutDuplicates(files: readonly PaymentFile[]): readonly DuplicateWarningJson[] {
   const warnings: DuplicateWarningJson[] = []
   for (const sheet of files.flatMap(({ sheets }) => sheets)) {
@@ -156,8 +162,4 @@ export function warnAboutDuplicates(files: readonly PaymentFile[]): readonly Dup
     }
   }
   return warnings
-}
-
-function negate(decimal: string): string {
-  return decimal.startsWith('-') ? decimal.slice(1) : `-${decimal}`
 }

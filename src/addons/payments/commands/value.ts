@@ -62,8 +62,9 @@ export function register(command: Command): void {
   command.argument('<files...>', 'CSV or .xlsx files')
   addMappingOptions(command)
   addPriceOptions(command)
+  const checkHelp = "compare the prices or values in this column with the network's, under each rule"
   command
-    .option('--check <column>', "compare the prices or values in this column with the network's, under each rule")
+    .addOption(createListOption('--check <column>', checkHelp, 'Check each column on its own'))
     .option('--json', 'print the result as JSON')
   addTrustFlags(command).action(runValue)
 }
@@ -116,7 +117,7 @@ function addMappingOptions(command: Command): void {
 function createColumnOption(flag: string, help: string): Option {
   const advice =
     `It selects one column per table. If the tables have different headers, pass ${flag} once, and separate them with commas. ` +
-    'To value two columns of one table, run the command once for each'
+    'To value two columns of one table, run the command on that table alone, once for each column'
   return createListOption(`${flag} <column>`, help, advice)
 }
 

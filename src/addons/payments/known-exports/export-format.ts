@@ -16,8 +16,9 @@ export interface KnownExport {
   /** Whether the times are in UTC, even if the header doesn't state a time zone. */
   readonly isUtc?: boolean
   /**
-   * The column with each transaction's id, followed by the columns that tell apart the accounts that one transaction pays. Rows of
-   * two exports are the same payment if these cells, the time and the amount are equal. Without an id, all cells have to be equal.
+   * The column with each transaction's id, followed by the columns that tell apart the accounts that one transaction
+   * pays. Rows of two exports are the same payment if these cells, the time and the amount are equal. Without an id,
+   * all cells have to be equal.
    */
   readonly id?: readonly string[]
   readonly amounts: readonly KnownAmount[]
@@ -38,6 +39,10 @@ export interface KnownExport {
     readCell: (header: string) => string,
     base: string,
   ) => { treat: Treatment | null; reason: string } | undefined
+  /**
+   * Whether a row may have been received, although its type says that it was sent. The user has to decide such a row.
+   */
+  readonly mayBeReceived?: (readCell: (header: string) => string) => boolean
 }
 
 interface KnownAmount extends AmountMapping {

@@ -1,4 +1,3 @@
-import { UNKNOWN_DIRECTION } from '../mapping/apply-mapping.ts'
 import { EMPTY_VALUE } from '../mapping/read-types.ts'
 import type { KnownExport } from './export-format.ts'
 
@@ -65,14 +64,14 @@ const LEDGER_LIVE: KnownExport = {
 }
 
 /**
- * Trezor Suite gives every row the type of its transaction, and puts the fee in the first row. On Ethereum, a later row of a `SENT`
- * transaction is often what the user received, as in a swap or an unstaking. But it can also be a staking pool's own transfer. In a
- * Bitcoin transaction, such a row is simply another recipient.
+ * Trezor Suite gives every row the type of its transaction, and puts the fee in the first row. On Ethereum, a later row
+ * of a `SENT` transaction is often what the user received, as in a swap or an unstaking. But it can also be a staking
+ * pool's own transfer. In a Bitcoin transaction, such a row is simply another recipient.
  */
-const refuseInternalTransfer: KnownExport['treatRow'] = (readCell) => {
+const isInternalTransfer: KnownExport['mayBeReceived'] = (readCell) => {
   const isLaterRow = readCell('Type') === 'SENT' && readCell('Fee') === ''
   const isEthereum = readCell('Address').startsWith('0x')
-  return isLaterRow && isEthereum ? { treat: null, reason: UNKNOWN_DIRECTION } : undefined
+  return isLaterRow && isEthereum
 }
 
 const TREZOR_SUITE: KnownExport = {
@@ -85,7 +84,7 @@ const TREZOR_SUITE: KnownExport = {
   id: ['Transaction ID', 'Address'],
   amounts: [{ column: 'Amount', asset: 'Amount unit' }],
   types: [{ column: 'Type', in: 'RECV', out: 'SENT', skip: 'SELF, FAILED' }],
-  treatRow: refuseInternalTransfer,
+  mayBeReceived: isInternalTransfer,
 }
 
 const COIN_TRACKING_TYPES: KnownExport['types'] = [
@@ -106,7 +105,7 @@ const COIN_TRACKING: readonly KnownExport[] = [
     program: 'CoinTracking',
     layouts: ['Type, Buy, Cur., Sell, Cur., Fee?, Cur.?, Exchange, Group?, Comment, Date, Tx-ID?'],
     time: 'Date',
-    id: ['Tx-ID', 'Exchange'],
+    id: ['Tx-ID', 'Exchange', 'Group', 'Comment'],
     amounts: [
       { column: 'Buy', asset: 'column C' },
       { column: 'Sell', asset: 'column E', direction: 'out' },
@@ -144,7 +143,7 @@ const KOINLY: readonly KnownExport[] = [
     ],
     time: 'Date',
     isUtc: true,
-    id: ['TxHash', 'Sending Wallet', 'Receiving Wallet', 'TxSrc', 'TxDest'],
+    id: ['TxHash', 'Sending Wallet', 'Receiving Wallet', 'TxSrc', 'TxDest', 'Description'],
     amounts: [
       { column: 'Sent Amount', asset: 'Sent Currency', direction: 'out' },
       { column: 'Received Amount', asset: 'Received Currency' },

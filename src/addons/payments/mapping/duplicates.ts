@@ -5,7 +5,7 @@ import { formatRowNumbers } from '../files/grid.ts'
 import { type DuplicateWarning, type Payment, type PaymentSheet, applyMapping } from './apply-mapping.ts'
 import type { RowOverride } from './mapping.ts'
 import { type ComparedSheet, findPossibleDuplicates } from './possible-duplicates.ts'
-import { type KeyedPayment, type Original, RepeatFinder, toKeyedPayment, toSecond } from './repeated-rows.ts'
+import { type KeyedPayment, type Original, RepeatFinder, listKeyedPayments } from './repeated-rows.ts'
 import { findIdColumns, readCell } from './row-identity.ts'
 import { isUserOverride } from './row-overrides.ts'
 
@@ -21,22 +21,20 @@ interface SheetWithoutRepeats extends ComparedSheet {
 /**
  * Handles payments that appear more than once, which happens when the periods of two exports overlap.
  *
- * - A row that certainly repeats one in an earlier sheet is skipped. If it has neither a time of day nor an id, the user is warned.
+ * - A row that certainly repeats one in an earlier sheet is skipped. If it has neither a time of day nor an id, the
+ *   user is warned.
  * - A row that is identical to one in the same sheet, including its transaction id, gets no price until the user decides.
  * - A row that an earlier sheet may contain in another form counts, and the user is warned.
  * - Any other row with the same time and amount as an earlier one counts, and the user gets a note about it.
  */
 export function skipDuplicates(sheets: readonly PaymentSheet[]): readonly PaymentSheet[] {
-  const allPayments = sheets.flatMap(({ payments }) => payments)
-  const paymentsBySecond = Map.groupBy(allPayments, toSecond)
   const repeatFinder = new RepeatFinder()
   const seenTimesAndAmounts = new Set<string>()
 
   const results = sheets.map((sheet): SheetWithoutRepeats => {
-    const simultaneous = sheet.payments.filter((payment) => paymentsBySecond.get(toSecond(payment))?.length !== 1)
-    const candidates = simultaneous.map((payment) => toKeyedPayment(sheet, payment))
-    const repeats = repeatFinder.addSheet(sheet, candidates)
-    const { refusals, similarRows } = checkRemainingRows(sheet, candidates, { repeats, seenTimesAndAmounts })
+    const payments = listKeyedPayments(sheet)
+    const repeats = repeatFinder.addSheet(sheet, payments)
+    const { refusals, similarRows } = checkRemainingRows(sheet, payments, { repeats, seenTimesAndAmounts })
     return {
       sheet: applyDecisions(sheet, repeats, refusals),
       repeated: [...repeats.values()],
@@ -58,7 +56,7 @@ interface RowContext {
 /** Finds the rows that no earlier sheet accounts for, but that resemble an earlier row. */
 function checkRemainingRows(
   sheet: PaymentSheet,
-  candidates: readonly KeyedPayment[],
+  payments: readonly KeyedPayment[],
   { repeats, seenTimesAndAmounts }: RowContext,
 ): { readonly refusals: readonly RowOverride[]; readonly similarRows: readonly number[] } {
   const idColumn = sheet.columns.find(({ normalizedName }) => HEADERS.transactionId.test(normalizedName))
@@ -67,7 +65,7 @@ function checkRemainingRows(
   const refusals: RowOverride[] = []
   const similarRows: number[] = []
 
-  for (const { payment, rowKey } of candidates) {
+  for (const { payment, rowKey } of payments) {
     const { row, timeMs, amount, hasTime } = payment
     const isCopy = seenRowKeys.has(rowKey)
     seenRowKeys.add(rowKey)
@@ -100,13 +98,15 @@ function applyDecisions(
   return applyMapping(sheet, { ...sheet.mapping, rows: [...kept, ...skips, ...refusals] })
 }
 
-/** With only a date and an amount, identical rows may well be different payments, such as the salaries of two employees. */
+/**
+ * With only a date and an amount, identical rows may well be different payments, such as the salaries of two employees.
+ */
 function findDoubtfulSkips(sheet: PaymentSheet, repeats: ReadonlyMap<number, Original>): Doubts {
   const doubts = new Map<Payment, string>()
   for (const payment of sheet.payments) {
     const original = repeats.get(payment.row)
     if (original === undefined || payment.hasTime) continue
-    const hasId = findIdColumns(sheet).some((column) => readCell(sheet, payment.row, column) !== '')
+    const hasId = findIdColumns(sheet).some((column) => /\d/.test(readCell(sheet, payment.row, column)))
     if (!hasId) doubts.set(payment, original.sheet.name)
   }
   return doubts

@@ -2,13 +2,13 @@ import { compileTerms, normalizeText } from '../cells/vocabulary.ts'
 import type { Grid } from '../files/grid.ts'
 import type { Mapping } from './mapping.ts'
 
-// Some words in the name of a sheet or file suggest that its unsigned amounts were sent. Unlike "expenses", the words in
-// this file don't become the value of the `title` reader, because saved mappings depend on those values.
+// Some words in the name of a sheet or file suggest that its unsigned amounts were sent. Unlike "expenses", the words
+// in this file don't become the value of the `title` reader, because saved mappings depend on those values.
 
 const OUTGOING_NAMES = compileTerms(`purchases, disposal, disposals, outflow, outflows, outgoings, spending, einkaufe,
   abgange, achats, depenses, compras, gastos`)
-/** This word doesn't count in a file's name, because programs often call their output `out.csv`. */
-const OUTGOING_SHEET_NAMES = compileTerms('out')
+/** These words don't count in a file's name. For example, programs often call their output `out.csv`. */
+const OUTGOING_SHEET_NAMES = compileTerms('out, =purchase')
 const INCOMING_SHEET_NAMES = compileTerms('in, sales, inflow, inflows, acquisitions')
 
 /** Returns the word in the name of a sheet or of its file that suggests outgoing payments, if there is one. */
@@ -23,7 +23,8 @@ export function findOutgoingName(fileName: string | undefined, sheetName: string
 
 /**
  * A mapping that was saved for the sheet "In" also fits the sheet "Out", and the other way round. This removes the
- * direction that was saved for a whole sheet if the new sheet's name casts doubt on it, so that the user is asked again.
+ * direction that was saved for a whole sheet if the new sheet's name casts doubt on it, so that the user is asked
+ * again.
  */
 export function removeDoubtfulDirection(mapping: Mapping, { sheet }: Grid, fileName: string): Mapping {
   const wasOutgoing = findOutgoingName(mapping.file, mapping.sheet) !== undefined

@@ -1,20 +1,22 @@
 import { getOrInsert, memoize } from '../../../lib/memoize.ts'
 import { HOUR_MS } from '../../../lib/time.ts'
-import type { Column } from '../files/columns.ts'
+import { negateDecimal } from '../cells/money.ts'
 import type { Grid } from '../files/grid.ts'
 import type { Payment, PaymentSheet } from './apply-mapping.ts'
-import { getHeaderKey } from './mapping-file.ts'
 import type { RowOverride } from './mapping.ts'
+import { PaymentIdentities } from './payment-identities.ts'
 import type { Original } from './repeated-rows.ts'
-import { findIdColumns, findPartyColumns, findTextColumns, readCell } from './row-identity.ts'
 import { isUserOverride } from './row-overrides.ts'
 
-// Two sheets can contain one payment in different forms, as an exchange's ledger contains its trades, or a wallet the orders of a
-// shop. Equal amounts at about the same time are only a suspicion, so this file never skips a row.
+// Two sheets can contain one payment in different forms, as an exchange's ledger contains its trades, or a wallet the
+// orders of a shop. Equal amounts at about the same time are only a suspicion, so this file never skips a row.
 
 export interface ComparedSheet {
   readonly sheet: PaymentSheet
-  /** The rows of earlier sheets that this sheet repeats. Their repeats have been skipped, so they can't have another twin here. */
+  /**
+   * The rows of earlier sheets that this sheet repeats. Their repeats have been skipped, so they can't have another
+   * twin here.
+   */
   readonly repeated: readonly Original[]
 }
 
@@ -33,6 +35,8 @@ interface Group {
   readonly owner: IndexedSheet
   readonly payments: readonly Payment[]
 }
+
+const MIN_SHARE_WITHOUT_TIMES = 0.8
 
 /** Two payments in different sheets that may be the same. */
 type Twins = readonly [later: Payment, earlier: Payment]
@@ -77,29 +81,49 @@ function indexSheet({ sheet, repeated }: ComparedSheet): IndexedSheet {
 }
 
 function findTwins(later: Group, earlier: Group): readonly Twins[] {
+  // A shop may record an order long before it is paid, so payments with the same hash are twins at any time.
+  const haveHashes = [later, earlier].every((group) => getIdentities(group).hasHashes)
   // This is much faster than the comparison below, and rules out most groups.
-  if (pairByTime(later.payments, earlier.payments).length === 0) return []
+  if (!haveHashes && pairByTime(later.payments, earlier.payments).length === 0) return []
+  if (areSeparateShops(later, earlier)) return []
 
   const repeatedRows = later.owner.repeatedRows.get(earlier.owner.sheet.grid)
-  return splitByIdentity(later, earlier).flatMap(([payments, others]) => {
+  const allTwins = splitByIdentity(later, earlier).flatMap(([payments, others]) => {
     const remaining = others.filter(({ row }) => repeatedRows?.has(row) !== true)
+    if (haveHashes) return pairInOrder(payments, remaining)
+
     const twins = pairByTime(payments, remaining)
     const counts = [countInPeriod(payments, earlier.owner), countInPeriod(remaining, later.owner)]
-    if (mayBeCoincidence(twins, counts)) return []
-    return twins.filter((pair) => !isSettled(pair, later, earlier) && !isTransfer(pair, later, earlier))
+    return mayBeCoincidence(twins, counts) ? [] : twins.filter((pair) => !isTransfer(pair, later, earlier))
   })
+  return allTwins.filter((pair) => !isSettled(pair, later, earlier))
+}
+
+const getIdentities = memoize(({ owner, payments }: Group) => new PaymentIdentities(owner.sheet, payments))
+
+/** Two shops with one fixed price often sell on the same days, but they share no order number or customer. */
+function areSeparateShops(...groups: readonly [Group, Group]): boolean {
+  const looksLikeShop = (group: Group): boolean =>
+    group.payments.length > 1 && !getIdentities(group).hasHashes && !group.payments.some(({ hasTime }) => hasTime)
+  if (!groups.every(looksLikeShop)) return false
+  const [labels, otherLabels] = [getIdentities(groups[0]).labels, getIdentities(groups[1]).labels]
+  return labels.size > 0 && otherLabels.size > 0 && ![...labels].some((label) => otherLabels.has(label))
 }
 
 /** If both sheets identify their payments in the same way, only payments with the same identity can be twins. */
 function splitByIdentity(later: Group, earlier: Group): readonly (readonly [readonly Payment[], readonly Payment[]])[] {
-  for (const [kind, paymentsByIdentity] of groupByIdentity(later)) {
-    const othersByIdentity = groupByIdentity(earlier).get(kind)
+  for (const [kind, paymentsByIdentity] of getIdentities(later).byKind) {
+    const othersByIdentity = getIdentities(earlier).byKind.get(kind)
     if (othersByIdentity === undefined) continue
 
     const sharedIdentities = [...paymentsByIdentity].filter(([identity]) => othersByIdentity.has(identity))
     return sharedIdentities.map(([identity, payments]) => [payments, othersByIdentity.get(identity) ?? []])
   }
   return [[later.payments, earlier.payments]]
+}
+
+function pairInOrder(payments: readonly Payment[], others: readonly Payment[]): readonly Twins[] {
+  return payments.slice(0, others.length).map((payment, index) => [payment, others[index] as Payment])
 }
 
 /** Pairs two sorted lists one to one. */
@@ -124,64 +148,39 @@ function compareTimes(a: Payment, b: Payment): number {
   return a.day < b.day ? -1 : 1
 }
 
-const TRANSACTION_HASH = /^(?:0x)?[\da-f]{64}$/i
-
-/**
- * Groups payments by what identifies them, once for each kind of identity that all of them have. Sheets with the same layout can be
- * compared by their ids and names. Any two sheets can be compared by their hashes.
- */
-const groupByIdentity = memoize(({ owner: { sheet }, payments }: Group) => {
-  const readCells = (column: Column): readonly string[] => payments.map(({ row }) => readCell(sheet, row, column))
-  function groupBy(columns: readonly Column[]): ReadonlyMap<string, readonly Payment[]> {
-    return Map.groupBy(payments, ({ row }) =>
-      columns.map((column) => readCell(sheet, row, column).toLowerCase().replace(/^0x/, '')).join('\n'),
-    )
-  }
-
-  // Equal amounts on the same day are so common that a different remark is enough to tell them apart.
-  const remarkColumns = payments.some(({ hasTime }) => hasTime) ? [] : findTextColumns(sheet)
-  const possibleColumns = new Set([...findIdColumns(sheet), ...findPartyColumns(sheet), ...remarkColumns])
-  const filledColumns = [...possibleColumns].filter((column) => !readCells(column).includes(''))
-  const hashColumn = filledColumns.find((column) => readCells(column).every((text) => TRANSACTION_HASH.test(text)))
-
-  const groupsByKind = new Map<string, ReadonlyMap<string, readonly Payment[]>>()
-  if (filledColumns.length > 0) {
-    const layout = getHeaderKey(sheet.columns.map(({ name }) => name))
-    groupsByKind.set(`${layout}\n${filledColumns.map(({ index }) => index).join()}`, groupBy(filledColumns))
-  }
-  if (hashColumn !== undefined) groupsByKind.set('hash', groupBy([hashColumn]))
-  return groupsByKind
-})
-
 function countInPeriod(payments: readonly Payment[], { firstDay, lastDay }: IndexedSheet): number {
   return payments.filter(({ day }) => day >= firstDay && day <= lastDay).length
 }
 
 /**
- * Sales at a fixed price sometimes coincide by chance. If one sheet repeats another, most payments with that amount coincide. If
- * neither has times of day, chance is so likely that all of them have to coincide.
+ * Sales at a fixed price sometimes coincide by chance. If one sheet repeats another, most payments with that amount
+ * coincide. If neither has times of day, chance is so likely that all of one sheet's, and nearly all of the other's,
+ * have to coincide.
  *
  * @param counts - how many such payments each sheet has in the period that the other one covers
  */
 function mayBeCoincidence(twins: readonly Twins[], counts: readonly number[]): boolean {
   const hasTimes = twins.some((pair) => pair.some(({ hasTime }) => hasTime))
-  return twins.length < (hasTimes ? Math.min(...counts) / 2 : Math.max(...counts))
+  const [fewer, more] = [Math.min(...counts), Math.max(...counts)]
+  return twins.length < (hasTimes ? fewer / 2 : Math.max(fewer, MIN_SHARE_WITHOUT_TIMES * more))
 }
 
 /**
- * Whether the user has decided that the later row counts. A direction that was given for both rows doesn't show that: it is what the
- * user has to do if two exports both contain a refused row.
+ * Whether the user has decided that the later row counts. A direction that was given for both rows doesn't show that:
+ * it is what the user has to do if two exports both contain a refused row.
  */
 function isSettled([payment, twin]: Twins, later: Group, earlier: Group): boolean {
   const treat = later.owner.userOverrides.get(payment.row)?.treat
   return treat === 'count' || (treat !== undefined && !earlier.owner.userOverrides.has(twin.row))
 }
 
-/** Whether one wallet received a payment and forwarded it to the other. The opposite amount is then closer in time than the twin. */
+/**
+ * Whether one wallet received a payment and forwarded it to the other. The opposite amount is then closer in time than
+ * the twin.
+ */
 function isTransfer([payment, twin]: Twins, later: Group, earlier: Group): boolean {
   if (!payment.hasTime || !twin.hasTime) return false
-  const { amount } = payment
-  const oppositeAmount = amount.startsWith('-') ? amount.slice(1) : `-${amount}`
+  const oppositeAmount = negateDecimal(payment.amount)
   const laterOpposites = later.owner.paymentsByAmount.get(oppositeAmount) ?? []
   const earlierOpposites = earlier.owner.paymentsByAmount.get(oppositeAmount) ?? []
   const gapMs = Math.abs(payment.timeMs - twin.timeMs)

@@ -16,28 +16,36 @@ export interface KeyedPayment {
   readonly rowKey: string
 }
 
-export function toKeyedPayment(sheet: PaymentSheet, payment: Payment): KeyedPayment {
-  return { payment, rowKey: `${payment.timeMs} ${payment.amount} ${joinCells(sheet, payment.row)}` }
+/** Identical rows have the same key, even if their sheets are read in different time zones. */
+export function listKeyedPayments(sheet: PaymentSheet): readonly KeyedPayment[] {
+  const rowsWithSetTime = new Set(sheet.mapping.rows.filter(({ time }) => time !== undefined).map(({ row }) => row - 1))
+  return sheet.payments.map((payment) => {
+    const { row, amount, timeMs, hasTime } = payment
+    const isTimeInCells = hasTime && readCell(sheet, row, sheet.time) !== '' && !rowsWithSetTime.has(row)
+    return { payment, rowKey: `${isTimeInCells ? '' : timeMs} ${amount} ${joinCells(sheet, row)}` }
+  })
 }
 
 function joinCells({ grid }: PaymentSheet, row: number): string {
   return formatRowCells(grid.rows[row]).join(' ').trim()
 }
 
-/** Times are compared without fractions of a second, which some programs have added to their exports. */
-export function toSecond({ timeMs }: Payment): number {
-  return Math.floor(timeMs / 1_000)
+/** Returns a row's transaction id together with its amounts as they are written, which no override changes. */
+function readEntryKey(sheet: PaymentSheet, row: number, transactions?: TransactionReader): string | undefined {
+  const id = transactions?.readId(row)
+  return id && [id, ...sheet.amounts.map(({ column }) => readCell(sheet, row, column))].join('\n')
 }
 
 /**
- * Finds the rows that certainly repeat a row of an earlier sheet: those that are identical to it, and those that describe the same
- * transaction in two exports of a known program. Each earlier row accounts for only one row of a sheet, because two fills of an
- * order can be identical.
+ * Finds the rows that certainly repeat a row of an earlier sheet: those that are identical to it, and those that
+ * describe the same transaction in two exports of a known program. Each earlier row accounts for only one row of a
+ * sheet, because two fills of an order can be identical.
  */
 export class RepeatFinder {
   readonly #originalsByKey = new Map<string, Original[]>()
   /** The rows of known exports that were refused or overridden, by their transaction and amounts. */
   readonly #overriddenByKey = new Map<string, Original[]>()
+  #hasCorrections = false
 
   /**
    * Compares a sheet with those that were added before it.
@@ -62,13 +70,23 @@ export class RepeatFinder {
     const repeats = new Map<number, Original>()
     const additions: { readonly row: number; readonly keys: readonly string[] }[] = []
     for (const { payment, rowKey } of payments) {
-      const { row, amount } = payment
+      const { row, amount, timeMs } = payment
       const keys = [rowKey]
-      if (transactions !== undefined) keys.push(`${toSecond(payment)} ${amount}\n${transactions.readKey(row)}`)
-      const original = takeOriginal(keys)
-      if (original === undefined || overriddenRows.has(row)) additions.push({ row, keys })
+      // Some programs have added fractions of a second to their exports.
+      const second = Math.floor(timeMs / 1_000)
+      if (transactions !== undefined) keys.push(`${second} ${amount}\n${transactions.readKey(row)}`)
+      // If the user has corrected a row's amount, direction or time, a later export still has the uncorrected row.
+      const isOverridden = overriddenRows.has(row)
+      const entryKey = isOverridden || this.#hasCorrections ? readEntryKey(sheet, row, transactions) : undefined
+      const allKeys = entryKey === undefined ? keys : [...keys, entryKey]
+
+      const original = takeOriginal(allKeys)
+      if (isOverridden) additions.push({ row, keys: allKeys })
+      else if (original === undefined) additions.push({ row, keys })
       else repeats.set(row, original)
     }
+
+    this.#hasCorrections ||= overriddenRows.size > 0
 
     // If the user has skipped an extra copy of a payment, a later sheet's extra copy is a repeat too.
     const skippedRows = userOverrides.filter(({ treat }) => treat === 'skip').map(({ row }) => row - 1)
@@ -84,16 +102,18 @@ export class RepeatFinder {
     return repeats
   }
 
-  /** A refused row has no time or sign yet. If two exports both refused it, the user would decide it twice, and count it twice. */
+  /**
+   * A refused row has no time or sign yet. If two exports both refused it, the user would decide it twice, and count it
+   * twice.
+   */
   #addOverriddenRows(sheet: PaymentSheet, transactions: TransactionReader): ReadonlyMap<number, Original> {
     const takeOriginal = createOriginalTaker(this.#overriddenByKey)
     const repeats = new Map<number, Original>()
     const additions: { readonly row: number; readonly key: string }[] = []
     for (const override of sheet.mapping.rows) {
       const row = override.row - 1
-      const id = transactions.readId(row)
-      if (id === undefined) continue
-      const key = [id, ...sheet.amounts.map(({ column }) => readCell(sheet, row, column))].join('\n')
+      const key = readEntryKey(sheet, row, transactions)
+      if (key === undefined) continue
       const original = takeOriginal([key])
       if (original !== undefined && override.treat === null) repeats.set(row, original)
       else additions.push({ row, key })
@@ -104,7 +124,10 @@ export class RepeatFinder {
   }
 }
 
-/** Returns a function that finds an original under the first key that still has one. It never returns the same original twice. */
+/**
+ * Returns a function that finds an original under the first key that still has one. It never returns the same original
+ * twice.
+ */
 function createOriginalTaker(
   originalsByKey: ReadonlyMap<string, readonly Original[]>,
 ): (keys: readonly string[]) => Original | undefined {

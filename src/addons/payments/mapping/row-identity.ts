@@ -1,7 +1,6 @@
 import { memoize } from '../../../lib/memoize.ts'
-import { parseAnyDecimal } from '../cells/decimals.ts'
 import { HEADERS } from '../cells/vocabulary.ts'
-import { type Column, mostCellsMatch } from '../files/columns.ts'
+import type { Column } from '../files/columns.ts'
 import { formatCell } from '../files/grid.ts'
 import { findExportColumn, findKnownExport } from '../known-exports/known-exports.ts'
 import type { PaymentSheet } from './apply-mapping.ts'
@@ -12,30 +11,16 @@ export function readCell({ grid }: PaymentSheet, row: number, { index }: Column)
   return formatCell(grid.rows[row]?.[index])
 }
 
-/** Returns the columns with ids, such as hashes and invoice numbers. Numbers that restart at 1 in each sheet identify nothing. */
-export const findIdColumns = memoize(({ columns }: PaymentSheet): readonly Column[] =>
-  columns.filter(({ normalizedName, cells }) => {
-    const isRowNumber = [cells[0], cells.at(-1)].some((entry) => formatCell(entry?.cell) === '1')
-    return !isRowNumber && (HEADERS.transactionId.test(normalizedName) || HEADERS.reference.test(normalizedName))
-  }),
-)
-
-/** Returns the columns that say who paid or was paid. */
-export const findPartyColumns = memoize(({ columns }: PaymentSheet): readonly Column[] =>
-  columns.filter(({ normalizedName }) => {
-    const isParty = [HEADERS.party, HEADERS.sender, HEADERS.recipient, HEADERS.address].some((terms) =>
-      terms.test(normalizedName),
-    )
-    return isParty && !HEADERS.notParty.test(normalizedName)
-  }),
-)
-
-/** Returns the columns with free text, such as remarks. */
-export const findTextColumns = memoize(({ columns, time, amounts, mapping }: PaymentSheet): readonly Column[] =>
+/**
+ * Returns the columns with ids, such as hashes and invoice numbers. Row numbers restart in each sheet, so they aren't
+ * ids.
+ */
+export const findIdColumns = memoize(({ columns, time, amounts }: PaymentSheet): readonly Column[] =>
   columns.filter((column) => {
-    const isType = mapping.types.some((type) => type.column === column.name && type.read !== 'keyword')
-    if (column === time || isType || amounts.some(({ asset }) => asset === column)) return false
-    return mostCellsMatch(column, (cell) => /\p{L}/u.test(formatCell(cell)) && parseAnyDecimal(cell) === undefined)
+    const { normalizedName, cells } = column
+    if (column === time || amounts.some((amount) => amount.column === column)) return false
+    const isRowNumber = [cells[0], cells.at(-1)].some((entry) => /^0*1$/.test(formatCell(entry?.cell)))
+    return !isRowNumber && (HEADERS.transactionId.test(normalizedName) || HEADERS.reference.test(normalizedName))
   }),
 )
 
@@ -47,7 +32,10 @@ export interface TransactionReader {
   readKey(row: number): string
 }
 
-/** Returns undefined unless the sheet is a known export. In other sheets, any differing cell may tell two payments apart. */
+/**
+ * Returns undefined unless the sheet is a known export. In other sheets, any differing cell may tell two payments
+ * apart.
+ */
 export function createTransactionReader(sheet: PaymentSheet): TransactionReader | undefined {
   const { known } = findKnownExport(sheet.grid) ?? {}
   if (known === undefined) return undefined

@@ -78,8 +78,8 @@ export function isEditForSheet(edit: RowEdit, { name, fileName, grid }: Sheet): 
 }
 
 /**
- * Returns an entry of `--row` in a form that {@link isEditForSheet} accepts for just one sheet. `May:7` refers to the file
- * `May.csv`, unless a sheet is called `May`.
+ * Returns an entry of `--row` in a form that {@link isEditForSheet} accepts for just one sheet. `May:7` refers to the
+ * file `May.csv`, unless a sheet is called `May`.
  *
  * @throws {SpreadsheetError} if the entry is malformed, or doesn't refer to exactly one sheet
  */

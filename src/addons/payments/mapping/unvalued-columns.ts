@@ -11,8 +11,11 @@ const INCOME_HEADERS =
   *zins*, trinkgeld*, *ertrag*`)
 /** The headers of numbers that are not amounts, even if they mention an asset or a kind of income. */
 const NON_AMOUNT_HEADERS = compileTerms('id, index, number, count, *hash*, *address*, *decimal*, apr, apy')
+const FIAT_HEADERS = compileTerms('*fiat*, native, net worth, countervalue, counter value, cost basis')
 
-/** Returns a message that names every other column with amounts, such as fees or tips, or no message if there are none. */
+/**
+ * Returns a message that names every other column with amounts, such as fees or tips, or no message if there are none.
+ */
 export function describeUnvaluedColumns(sheet: PaymentSheet): readonly string[] {
   const columns = findUnvaluedColumns(sheet)
   if (columns.length === 0) return []
@@ -20,7 +23,9 @@ export function describeUnvaluedColumns(sheet: PaymentSheet): readonly string[] 
   const names = columns.map(({ name }) => `"${name}"`)
   const message = `${formatList(names, Infinity)} ${names.length === 1 ? 'is' : 'are'} neither valued nor deducted`
   if (columns.every(({ normalizedName }) => isFeeHeader(normalizedName))) return [message]
-  return [`${message}. If a column has separate payments, value it in another run with --amount`]
+  return [
+    `${message}. If a column has separate payments in ${sheet.base}, select it with --amount in another run with only this table`,
+  ]
 }
 
 function findUnvaluedColumns(sheet: PaymentSheet): readonly Column[] {
@@ -53,9 +58,8 @@ function hasUnvaluedAmounts(column: Column, base: string): boolean {
     return mostCellsMatch(withDigits, (cell) => parseAnyDecimal(cell) !== undefined)
 
   // Any other column in another currency is the value of the payments.
-  if (findOtherCurrency(name, base) !== undefined) return false
+  if (findOtherCurrency(name, base) !== undefined || FIAT_HEADERS.test(normalizedName)) return false
   const isNamedAsAmount = mentionsAsset(name, base) || HEADERS.amount.test(normalizedName)
-  if (HEADERS.otherNumber.test(normalizedName) && !mentionsAsset(name, base)) return false
 
   // Under an unknown header, whole numbers are usually ids or counts.
   return withDigits.cells.some(({ cell }) => {

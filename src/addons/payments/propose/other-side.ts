@@ -19,6 +19,7 @@ import type { AmountMapping, Mapping } from '../mapping/mapping.ts'
 import { type MappingDraft, createColumnQuestion } from '../mapping/questions.ts'
 import { findAmountInText, isMainAmount } from '../mapping/read-rows.ts'
 import { areAdjacent, findNearestColumn, isFeeColumn } from './choose-column.ts'
+import { findTradedCoin, isQuoteHeader } from './trade-columns.ts'
 
 // A row that buys LINK with ETH has LINK as its amount, but it is also a payment in ETH. That ETH is the "other side" of the trade.
 // This file detects rows whose other side is the base asset, which is the asset being valued, and applies the user's answer about
@@ -87,8 +88,8 @@ export function askAboutOtherSide(draft: MappingDraft, paymentSheet: PaymentShee
 }
 
 /**
- * Whether a column has the quantities of the traded asset, because the user has chosen the trade's total as the amount. In
- * `Coin, Amount, Price, Currency, Total`, each number is next to its asset.
+ * Whether a column has the quantities of the traded asset, because the user has chosen the trade's total as the amount.
+ * In `Coin, Amount, Price, Currency, Total`, each number is next to its asset.
  */
 function isMainQuantity(column: Column, mention: Mention, { amounts }: PaymentSheet): boolean {
   if (column === mention.column || areAdjacent(column, mention.column)) return false
@@ -123,6 +124,7 @@ function findMentions(
   const { mapping, amounts, payments, others } = paymentSheet
   const readTime = (row: number): string => readCell(grid, row, paymentSheet.time)
   const assetColumns = amounts.filter(isMainAmount).flatMap(({ asset }) => asset ?? [])
+  const quoteColumns = mapping.export === undefined ? findQuoteColumns(paymentSheet) : []
   // A payment is still refused while its type or time zone is undecided.
   const undecidedPayments = others.filter(({ kind, asset }) => kind === 'refused' && asset === base)
   const paymentsByTime = Map.groupBy([...payments, ...undecidedPayments], ({ row }) => readTime(row))
@@ -156,7 +158,8 @@ function findMentions(
     if (pairColumn !== undefined) return pairColumn
     // A refused row already needs the user's attention.
     if (other.kind === 'refused' || hasMatchingPayment(other.row)) return undefined
-    return unreadColumns.find((column) => mentionsBase(other, column))
+    const quoteColumn = quoteColumns.find((column) => isAsset(readCell(grid, other.row, column), base))
+    return unreadColumns.find((column) => mentionsBase(other, column)) ?? quoteColumn
   }
 
   const mentions: Mention[] = []
@@ -170,6 +173,19 @@ function findMentions(
     if (column !== undefined) mentions.push({ row, column })
   }
   return mentions
+}
+
+/** Returns the columns that state the currency of the trades' prices, whatever their headers are. */
+function findQuoteColumns(sheet: PaymentSheet): readonly Column[] {
+  const { columns, amounts, base } = sheet
+  const [main, ...otherMains] = amounts.filter(isMainAmount)
+  if (main?.asset === undefined || otherMains.length > 0) return []
+  return columns.filter((column) => {
+    const isUnread = !amounts.some(({ asset }) => asset === column)
+    const isCurrencyColumn = isUnread && !isFeeColumn(column, columns) && isQuoteHeader(column)
+    if (!isCurrencyColumn || !hasCell(column, (text) => isAsset(text, base))) return false
+    return findTradedCoin(main.column, column, sheet)?.column === main.asset
+  })
 }
 
 function readCell({ rows }: Grid, row: number, column: Column): string {

@@ -83,7 +83,9 @@ export function proposeAmounts(
   return amounts.map(completeAmount)
 }
 
-/** A list in `--amount` or `--out` has one column for each sheet, but people expect the columns of one sheet to add up. */
+/**
+ * A list in `--amount` or `--out` has one column for each sheet, but people expect the columns of one sheet to add up.
+ */
 function noteIgnoredColumns({ columns, answers, cautions }: MappingDraft, chosen: readonly AmountMapping[]): void {
   const chosenColumns = new Set(chosen.map(({ column }) => requireColumn(columns, column)))
   for (const option of ['amount', 'out'] as const) {

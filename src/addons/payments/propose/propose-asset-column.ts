@@ -61,7 +61,9 @@ export function findAssetColumn(search: AssetSearch, draft: MappingDraft): Colum
   return column
 }
 
-/** Adds a note if the user or a saved mapping has chosen an asset column that may only state the currency of a price. */
+/**
+ * Adds a note if the user or a saved mapping has chosen an asset column that may only state the currency of a price.
+ */
 export function noteTradedCoin(amount: Column, asset: Column, draft: MappingDraft): void {
   const traded = findTradedCoin(amount, asset, draft)
   if (traded === undefined) return

@@ -3,7 +3,7 @@ import { HEADERS, normalizeText } from '../cells/vocabulary.ts'
 import { type Sheet, findColumns } from '../files/columns.ts'
 import { type Grid, SpreadsheetError, formatCell } from '../files/grid.ts'
 import type { PaymentSheet } from '../mapping/apply-mapping.ts'
-import { type Answers, getSheetPrefix } from '../mapping/questions.ts'
+import { type Answers, type Question, getSheetPrefix } from '../mapping/questions.ts'
 import { type MappingProposal, type SheetWithPreset, proposeMapping } from './propose-mapping.ts'
 
 // Coordinates the proposals of mappings, which specify how to read a sheet, when there are several sheets. All of them share one
@@ -46,14 +46,16 @@ export function distributeAnswers(sheets: readonly SheetWithPreset[], answers: A
     }
   }
 
-  /** Whether a sheet raises a question for an option, given the answers that it has received so far. */
-  function asksFor(sheet: SheetWithPreset, option: string): boolean {
+  /** Returns the questions that a sheet raises for an option, given the answers that it has received so far. */
+  function listQuestions(sheet: SheetWithPreset, option: string): readonly Question[] {
     const outcome = tryProposeMapping(sheet, answersBySheet.get(sheet))
-    if (outcome instanceof SpreadsheetError) return false
-    // Release 1.17 didn't ask because of a name such as "Purchases". So a script's `--sent all` is meant for the other
-    // sheets too, whereas the answers that the question offers start with the sheet's name.
-    return outcome.questions.some((question) => question.option === option && question.isAboutName !== true)
+    return outcome instanceof SpreadsheetError ? [] : outcome.questions.filter((question) => question.option === option)
   }
+
+  // Release 1.17 didn't ask because of a name such as "Purchases". So a script's `--sent all` is meant for the other
+  // sheets too, whereas the answers that the question offers start with the sheet's name.
+  const asksFor = (sheet: SheetWithPreset, option: string): boolean =>
+    listQuestions(sheet, option).some(({ isAboutName }) => isAboutName !== true)
 
   for (const [option, answer] of Object.entries({ time, amount, out, asset })) distribute(option, answer, hasColumn)
   for (const [option, answer] of Object.entries({ unit, dates, decimal, otherSide, types })) {
@@ -62,6 +64,10 @@ export function distributeAnswers(sheets: readonly SheetWithPreset[], answers: A
   // A list of types can be passed to every sheet, but `--sent all` and `--sent none` must not change a sheet whose direction was
   // never in doubt.
   distribute('sent', sent, (sheet, list) => !['all', 'none'].includes(list) || asksFor(sheet, 'sent'))
+  if (sent === 'none') {
+    const undecided = sheets.filter((sheet) => listQuestions(sheet, 'sent').length > 0)
+    for (const sheet of undecided) answersBySheet.set(sheet, { ...answersBySheet.get(sheet), sent })
+  }
   return answersBySheet
 }
 

@@ -1,14 +1,14 @@
 import { isErr } from '../../../lib/result.ts'
 import { formatCount } from '../../../lib/text.ts'
 import { type Sheet, formatRowCells, requireColumn } from '../files/columns.ts'
-import { formatCell, formatRowNumbers } from '../files/grid.ts'
-import { findKnownExport } from '../known-exports/known-exports.ts'
+import { formatRowNumbers } from '../files/grid.ts'
 import { type PaymentSheet, applyMapping, findRemovalReason } from '../mapping/apply-mapping.ts'
 import type { Mapping, RowOverride } from '../mapping/mapping.ts'
 import { type Answers, type MappingDraft, type Question, splitEntry } from '../mapping/questions.ts'
 import { type Row, isMainAmount, readRows } from '../mapping/read-rows.ts'
 import { createTimeReader } from '../mapping/read-times.ts'
 import { isEditForSheet, mergeOverrides, parseRowEdit, relocateOverrides } from '../mapping/row-overrides.ts'
+import { proposeExportOverrides, refuseUnknownDirections } from './export-rows.ts'
 import { applyOtherSideAnswer, askAboutOtherSide } from './other-side.ts'
 import { proposeAmounts } from './propose-amounts.ts'
 import { inferDecimalMark } from './propose-decimal-mark.ts'
@@ -65,7 +65,7 @@ export function proposeMapping(sheet: SheetWithPreset, answers: Answers): Mappin
   askAboutUnits(draft, mapping, candidateRows)
 
   // Apply the mapping, and check the result.
-  const result = applyMapping({ ...sheet, notes, cautions, guesses }, mapping)
+  const result = refuseUnknownDirections(applyMapping({ ...sheet, notes, cautions, guesses }, mapping))
   askAboutOtherSide(draft, result)
   if (needsTimeZone(result, rows)) {
     const text = `"${result.time.name}" has no time zone. Specify the zone of the program or person that wrote the times`
@@ -140,27 +140,6 @@ function selectCandidateRows(rows: readonly Row[], mapping: Mapping, sheet: Shee
     const hasBaseAmount = leg?.isBase === true && leg.source.direction !== 'skip'
     return hasBaseAmount && !excludedIndexes.has(row.index) && findRemovalReason(row, sheet) === undefined
   })
-}
-
-/** Applies a known export's special rules for single rows, such as Coinbase's conversions. */
-function proposeExportOverrides(
-  { grid, columns, base }: MappingDraft,
-  mapping: Mapping,
-  rows: readonly Row[],
-): readonly RowOverride[] {
-  if (mapping.export === undefined) return []
-  const treatRow = findKnownExport(grid)?.known.treatRow
-  if (treatRow === undefined) return []
-
-  const indexesByHeader = new Map(columns.map(({ name, index }) => [name, index]))
-  const overrides: RowOverride[] = []
-  for (const { index, cells, legs, override } of rows) {
-    if (legs[0]?.isBase !== true || override !== undefined) continue
-    const readCell = (header: string): string => formatCell(cells[indexesByHeader.get(header) ?? -1])
-    const decision = treatRow(readCell, base)
-    if (decision !== undefined) overrides.push({ row: index + 1, ...decision })
-  }
-  return overrides
 }
 
 /** Whether the user has to specify a time zone. This includes rows whose type is undecided, to save a second round of questions. */

@@ -28,15 +28,12 @@ export function proposeTimeColumns(draft: MappingDraft, preset: Mapping | undefi
 
   // The preset's other time settings only apply if the user hasn't chosen a different time column.
   const isPresetColumn = preset !== undefined && requireColumn(columns, preset.time) === timeColumn
-  const nameZone = findZoneInFileName(draft.fileName)
   if (isPresetColumn && draft.origin === 'mapping file') {
-    // The saved zone may have come from the name of another file.
-    const isNameDecisive = nameZone !== undefined && !statesZone(draft, preset)
     return {
       time: preset.time,
       clock: preset.clock,
       zoneColumn: preset.zoneColumn,
-      fileTimeZone: isNameDecisive ? nameZone : (preset.fileTimeZone ?? findHeaderZone(timeColumn)),
+      fileTimeZone: chooseZoneWithMapping(draft, preset) ?? findHeaderZone(timeColumn),
     }
   }
 
@@ -44,13 +41,37 @@ export function proposeTimeColumns(draft: MappingDraft, preset: Mapping | undefi
   const timeOfDayColumn = findTimeOfDayColumn(otherColumns, timeColumn)
   const zoneColumn = isPresetColumn ? undefined : otherColumns.find(isZoneColumn)
   const presetZone = isPresetColumn ? preset.fileTimeZone : undefined
-  const titleZone = zoneColumn === undefined ? (findTitleZone(draft) ?? nameZone) : undefined
+  const titleZone = zoneColumn === undefined ? findTitleZone(draft) : undefined
+  const statedZone = findHeaderZone(timeColumn) ?? findHeaderZone(timeOfDayColumn) ?? presetZone ?? titleZone
   return {
     time: getColumnId(timeColumn, columns),
     clock: timeOfDayColumn && getColumnId(timeOfDayColumn, columns),
     zoneColumn: zoneColumn && getColumnId(zoneColumn, columns),
-    fileTimeZone: findHeaderZone(timeColumn) ?? findHeaderZone(timeOfDayColumn) ?? presetZone ?? titleZone,
+    fileTimeZone: statedZone ?? (zoneColumn === undefined ? takeZoneFromName(draft, answers.timezone) : undefined),
   }
+}
+
+/** Returns the zone in the file's name, and adds a caution if that overrides another one. */
+function takeZoneFromName({ fileName, cautions }: MappingDraft, userZone: string | undefined): string | undefined {
+  const zone = findZoneInFileName(fileName)
+  if (zone !== undefined && userZone !== undefined && zone !== userZone) {
+    cautions.push(
+      `the times were read in the zone of the file's name, not in ${userZone}. To change that, rename the file`,
+    )
+  }
+  return zone
+}
+
+/**
+ * A saved zone may have come from the name of another file, in which case it yields to this file's name and to the
+ * user.
+ */
+function chooseZoneWithMapping(draft: MappingDraft, mapping: Mapping): string | undefined {
+  const { fileTimeZone: savedZone, timeZone, file = '' } = mapping
+  if (statesZone(draft, mapping)) return savedZone
+  const { timezone: userZone } = draft.answers
+  const isOverridden = userZone !== undefined && savedZone === findZoneInFileName(file)
+  return takeZoneFromName(draft, userZone ?? timeZone) ?? (isOverridden ? undefined : savedZone)
 }
 
 /** Whether a sheet's content or layout determines its time zone. That takes precedence over the name of its file. */
@@ -82,8 +103,8 @@ function findTitleZone({ grid, headerRow }: MappingDraft): string | undefined {
 const WINDOWS_ZONE_NAME = /(?<=[\dM] )[A-Z][A-Za-z .()]{1,40} (?:Standard|Daylight|Summer) Time$/
 
 /**
- * A header is recognized by the dates below it. So if no date can be read, the sheet seems to have no header, and the columns that
- * the user specifies seem to be missing.
+ * A header is recognized by the dates below it. So if no date can be read, the sheet seems to have no header, and the
+ * columns that the user specifies seem to be missing.
  *
  * @throws {SpreadsheetError} with the real cause
  */

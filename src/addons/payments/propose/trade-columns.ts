@@ -3,11 +3,11 @@ import { parseAnyDecimal } from '../cells/decimals.ts'
 import { isFiatCurrency } from '../cells/currencies.ts'
 import { HEADERS, compileTerms } from '../cells/vocabulary.ts'
 import { type Column, type Sheet, hasAmounts, mostCellsMatch } from '../files/columns.ts'
-import { type CellWithRow, formatCell } from '../files/grid.ts'
+import { type Cell, type CellWithRow, formatCell } from '../files/grid.ts'
 import { areAdjacent, isFeeColumn } from './choose-column.ts'
 
-// In a trade such as `LINK, 50, 0.005, ETH`, ETH is only the currency of the price. So a column that contains the base asset, which
-// is the asset being valued, is not always the asset column of the amounts.
+// In a trade such as `LINK, 50, 0.005, ETH`, ETH is only the currency of the price. So a column that contains the base
+// asset, which is the asset being valued, is not always the asset column of the amounts.
 
 /** A cell that names another coin, in a row whose amount would otherwise be read as the base asset. */
 export interface TradedCoin extends CellWithRow {
@@ -19,17 +19,22 @@ const COIN_HEADERS = compileTerms('*asset*, *coin*, *token*, *symbol*, *ticker*,
 /** The headers of the currency of a price or an invoice. */
 const QUOTE_HEADERS = compileTerms('quote*, *price*, counter*, invoice*, billing, settle*, total, cost*, value')
 /** The headers that may name a coin, a pair, or something else entirely. */
-const PRODUCT_HEADERS = compileTerms('market*, instrument*, =product')
+const PRODUCT_HEADERS = compileTerms('market*, instrument*, =product, =name, =item, =security')
 /** The headers that say something about an asset other than its name. */
-const CATEGORY_HEADERS = compileTerms('type, class, id, standard, category, address, network, chain')
+const CATEGORY_HEADERS = compileTerms('type, class, id, standard, category, address, exchange, fiat')
 const TOTAL_HEADERS = compileTerms('*total*, cost*, *value*, proceeds, *summe, *wert, gesamt*')
 /** Words in such columns that are not the name of a coin. */
 const CATEGORIES = compileTerms('spot, margin, future*, otc, crypto*, native, erc*, coin, token, currency')
 
 /** Allows for rounding and fees when a total is compared with a quantity times its price. */
 const TOTAL_TOLERANCE = 0.02
+/** No coin costs this much in ether or bitcoin. A higher price is that of the base asset, for example in dollars. */
+const MAX_COIN_PRICE = 100
 
-/** Looks for signs that the amounts are quantities of another coin, and that `asset` only states the currency of their price. */
+/**
+ * Looks for signs that the amounts are quantities of another coin, and that `asset` only states the currency of their
+ * price.
+ */
 export function findTradedCoin(amount: Column, asset: Column, sheet: Sheet): TradedCoin | undefined {
   const { columns, grid, base } = sheet
   if (isPriceOrTotal(amount)) return undefined
@@ -41,20 +46,22 @@ export function findTradedCoin(amount: Column, asset: Column, sheet: Sheet): Tra
   if (pricesAndTotals.length === 0) return undefined
 
   const assetRank = rankHeader(asset)
-  const isNextToPrice = pricesAndTotals.some((column) => areAdjacent(column, asset))
-  // A pair also appears in the rows of a ledger that record its quote currency, so it is only suspicious next to a price.
-  const mayBeQuoteOfPair = assetRank === 'quote' || (assetRank === 'neutral' && isNextToPrice)
+  const isNearPrice = asset.index > amount.index || pricesAndTotals.some((other) => areAdjacent(other, asset))
+  const mayBelongToPrice = isNearPrice && !areAdjacent(asset, amount)
 
   for (const column of columns.filter((other) => other !== asset && mayNameCoins(other, columns))) {
     const outranksAsset = isLikelierCoinColumn(column, asset)
     const example = column.cells.find(({ row, cell }) => {
       const text = formatCell(cell)
-      const isSuspect = isQuotedIn(text, base) ? mayBeQuoteOfPair : outranksAsset && isOtherCoin(text, column, base)
+      const isPair = isQuotedIn(text, base)
+      const isSuspect = isPair ? assetRank !== 'coin' : outranksAsset && isOtherCoin(text, column, base)
       const cells = grid.rows[row] ?? []
       if (!isSuspect || !isAsset(formatCell(cells[asset.index]), base)) return false
 
-      const readNumber = ({ index }: Column): number => Math.abs(Number(parseAnyDecimal(cells[index])?.text))
-      return !isQuantityTimesPrice(readNumber(amount), numeric, readNumber)
+      const numbers = readTradeNumbers(cells, amount, numeric, base)
+      if (!mayBeQuantity(numbers)) return false
+      // A pair also appears in the rows of a ledger that record its quote currency, so it takes more evidence.
+      return !isPair || assetRank === 'quote' || mayBelongToPrice || explainsTotal(numbers)
     })
     if (example !== undefined) return { ...example, column }
   }
@@ -72,15 +79,20 @@ function isNumeric(column: Column): boolean {
 function mayNameCoins(column: Column, columns: readonly Column[]): boolean {
   const { normalizedName } = column
   const hasAssetHeader = [HEADERS.asset, COIN_HEADERS, PRODUCT_HEADERS].some((terms) => terms.test(normalizedName))
-  return hasAssetHeader && !CATEGORY_HEADERS.test(normalizedName) && !isFeeColumn(column, columns)
+  const isOtherProperty = CATEGORY_HEADERS.test(normalizedName) || HEADERS.account.test(normalizedName)
+  return hasAssetHeader && !isOtherProperty && !isFeeColumn(column, columns)
 }
 
 /** From the least to the most likely to be the header of what is traded. */
 const RANKS = ['quote', 'neutral', 'coin'] as const
 
-function rankHeader({ normalizedName }: Column): (typeof RANKS)[number] {
-  if (QUOTE_HEADERS.test(normalizedName)) return 'quote'
-  return COIN_HEADERS.test(normalizedName) ? 'coin' : 'neutral'
+export function isQuoteHeader({ normalizedName }: Column): boolean {
+  return QUOTE_HEADERS.test(normalizedName)
+}
+
+function rankHeader(column: Column): (typeof RANKS)[number] {
+  if (isQuoteHeader(column)) return 'quote'
+  return COIN_HEADERS.test(column.normalizedName) ? 'coin' : 'neutral'
 }
 
 /** If the headers don't decide it, the order does, because exports list the coin before the currency of its price. */
@@ -89,21 +101,57 @@ function isLikelierCoinColumn(column: Column, other: Column): boolean {
   return advantage > 0 || (advantage === 0 && column.index < other.index)
 }
 
-function isOtherCoin(text: string, { normalizedName }: Column, base: string): boolean {
-  const pattern = PRODUCT_HEADERS.test(normalizedName) ? /^[A-Z][A-Z\d]{1,4}$/ : /^(?=.*\p{L})[\p{L}\d. ()]+$/u
+function isOtherCoin(text: string, column: Column, base: string): boolean {
+  const isProduct = PRODUCT_HEADERS.test(column.normalizedName)
+  const pattern = isProduct ? /^[A-Z][A-Z\d]{1,9}$/ : /^(?=.*\p{L})[\p{L}\d. ()]+$/u
   if (!pattern.test(text) || CATEGORIES.test(text.toLowerCase())) return false
-  return !isFiatCurrency(text.toUpperCase()) && matchAsset(text, base) === 'other'
+  // Some tickers, such as MNT, are also the codes of national currencies.
+  const isFiat = rankHeader(column) !== 'coin' && isFiatCurrency(text.toUpperCase())
+  return !isFiat && matchAsset(text, base) === 'other'
 }
 
-/** Whether a row's amount is the trade's total, which really is in the currency of the price. */
-function isQuantityTimesPrice(
-  amount: number,
+/** The absolute values of a row's numbers, except those in other currencies. */
+interface TradeNumbers {
+  readonly amount: number
+  readonly prices: readonly number[]
+  readonly totals: readonly number[]
+  readonly others: readonly number[]
+}
+
+function readTradeNumbers(
+  cells: readonly Cell[],
+  amount: Column,
   numeric: readonly Column[],
-  readNumber: (column: Column) => number,
-): boolean {
-  const prices = numeric.filter(({ normalizedName }) => HEADERS.price.test(normalizedName))
-  const quantities = numeric.filter((column) => !prices.includes(column) && !TOTAL_HEADERS.test(column.normalizedName))
-  return prices.some((price) =>
-    quantities.some((quantity) => Math.abs((readNumber(quantity) * readNumber(price)) / amount - 1) < TOTAL_TOLERANCE),
-  )
+  base: string,
+): TradeNumbers {
+  const readNumber = ({ index }: Column): number => Math.abs(Number(parseAnyDecimal(cells[index])?.text))
+  const columns = numeric.filter(({ name }) => findOtherCurrency(name, base) === undefined)
+  const prices = columns.filter(({ normalizedName }) => HEADERS.price.test(normalizedName))
+  const totals = columns.filter((column) => isPriceOrTotal(column) && !prices.includes(column))
+  return {
+    amount: readNumber(amount),
+    prices: prices.map(readNumber),
+    totals: totals.map(readNumber),
+    others: columns.filter((column) => !isPriceOrTotal(column)).map(readNumber),
+  }
+}
+
+/**
+ * Whether the amount may be a quantity of another coin, as opposed to a trade's total or an amount with a price in
+ * dollars.
+ */
+function mayBeQuantity({ amount, prices, totals, others }: TradeNumbers): boolean {
+  const unitPrices = [...prices, ...totals.map((total) => total / amount)]
+  if (!unitPrices.some((price) => price < MAX_COIN_PRICE)) return false
+  // A row without a quantity may be for a single item.
+  const isTotal = prices.some((price) => [1, ...others].some((quantity) => isClose(quantity * price, amount)))
+  return !isTotal
+}
+
+function explainsTotal({ amount, prices, totals }: TradeNumbers): boolean {
+  return prices.some((price) => totals.some((total) => isClose(amount * price, total)))
+}
+
+function isClose(a: number, b: number): boolean {
+  return Math.abs(a / b - 1) < TOTAL_TOLERANCE
 }

@@ -159,3 +159,22 @@ describe('--row May:2', () => {
     assert.equal(await readAmounts({ ...files, 'May.xlsx': workbook }, { row: ['May:2=5'] }), '1, 2, 5, 4')
   })
 })
+
+describe('the names of sheets and files', () => {
+  it('cause a question if they qualify prices or holdings by a period', async () => {
+    for (const name of ['Prices Nov', 'Holdings Q4']) {
+      const [question] = await readQuestions(await createWorkbook({ Sales: 1, [name]: 2 }))
+      assert.equal(question?.option, 'sheet')
+    }
+  })
+
+  it('cause no further question after --sent none', async () => {
+    const files = { 'expenses.csv': `Time,ETH\n${TIME},1`, 'customer purchases.csv': `Time,ETH\n${TIME},2` }
+    assert.equal(await readAmounts(files, { sent: 'none' }), '1, 2')
+  })
+
+  it('are blamed if a mapping skips every sheet of a workbook', async () => {
+    const mapping = await saveMapping(await createWorkbook({ Nov: 1, Dec: 2 }), { sheet: 'Nov' })
+    await assert.rejects(readTable(await createWorkbook({ Dec: 2 }), { mapping }), { message: /skipSheets/ })
+  })
+})

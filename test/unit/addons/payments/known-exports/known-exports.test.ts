@@ -264,6 +264,12 @@ describe('rows of known exports', () => {
     const [file] = await readTable(TREZOR_SWAP)
     assert.deepEqual(file?.sheets[0]?.others[1]?.remedy?.match(/=\w+/g), ['=in', '=out', '=skip'])
     assert.equal(await readOutcomes(TREZOR_SWAP, { row: ['3=in'] }), 'other-asset, 7')
+    assert.equal(await readOutcomes(TREZOR_SWAP, { row: ['3=6'] }), 'other-asset, refused')
+  })
+
+  it("don't refuse such a row if the user has skipped or reversed its type", async () => {
+    assert.equal(await readOutcomes(TREZOR_SWAP, { treat: ['sent=skip'] }), 'other-asset, no-payment')
+    assert.equal(await readOutcomes(TREZOR_SWAP, { treat: ['sent=in'] }), 'other-asset, 7')
   })
 
   it('cause a question if an inner call failed', async () => {

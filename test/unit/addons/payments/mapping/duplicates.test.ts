@@ -83,6 +83,11 @@ describe('a transaction in two exports of a known program counts once', () => {
     table(TREZOR, '1793887500,,,SENT,0x1,0.01,ETH,0xa,,2,ETH,,', `1793887500,,,SENT,0x1,,,0xb,${label},7,ETH,,`)
   check({
     'if it is refused, so that the user decides only once': [[swap(''), swap('Swap')], '-2; refused a.csv:3'],
+    'if the user has corrected its amount and time': [
+      [6000, 6200].map((value) => table(LEDGER_LIVE, `@1,Confirmed,ETH,IN,2,0,0x1,Main,0xa,USD,5900,${value}`)),
+      '1.9',
+      { row: ['a.csv:2=1.9', 'a.csv:2=2026-11-02 10:00'] },
+    ],
     'if the user has decided it': [[swap(''), swap('Swap')], '5', { row: ['a.csv:3=in'] }],
     'or causes a warning if the user has decided it in both': [
       [swap(''), swap('Swap')],
@@ -98,6 +103,10 @@ describe('a row that is identical to one in an earlier table', () => {
   const salary = 'Date,ETH\n2026-11-01,2'
   check({
     'is skipped': [[twice, twice], '1'],
+    'is skipped if only one of the tables states its time zone': [
+      ['Time,ETH\n2026-11-01 14:05,2', 'Time (UTC+7),ETH\n2026-11-01 14:05,2'],
+      '2',
+    ],
     'counts if the earlier table has fewer copies': [[once, twice], '1'],
     'counts only as often as the fullest table has it': [[once, twice, twice, once], '1'],
     'counts if the user says so': [[once, once], '1', { row: ['b.csv:2=count'] }],
@@ -116,6 +125,11 @@ describe('a row that is identical to one in an earlier table', () => {
     ],
     'causes that warning if its only id is a row number': [
       ['ID,Date,ETH\n1,2026-11-01,2', 'ID,Date,ETH\n1,2026-11-01,2'],
+      '2; skipped-duplicates b.csv:2',
+      BY_DAY,
+    ],
+    'causes that warning if its reference is only a word': [
+      ['Date,Reference,ETH\n2026-11-01,Salary,2', 'Date,Reference,ETH\n2026-11-01,Salary,2'],
       '2; skipped-duplicates b.csv:2',
       BY_DAY,
     ],
@@ -174,6 +188,29 @@ describe('a payment that an earlier table may contain in another form counts, wi
       ],
       '7; possible-duplicates b.csv:2',
     ],
+    'for one hash at very different times': [
+      [`Time,Order,Hash,ETH\n@1,1007,${HASH},2`, `Time,Txid,ETH\n@3,${HASH},2`],
+      '4; possible-duplicates b.csv:2',
+    ],
+    'for one order number with an edited note': [
+      ['Thanks', 'Thank you'].map((note) => `Date,Order,Note,ETH\n2026-11-01,1007,${note},2`),
+      '4; possible-duplicates b.csv:2',
+      BY_DAY,
+    ],
+    'for a shop with a fixed price, and a wallet with one more such payment, if neither has times': [
+      [
+        createSales('Order', [1, 2, 3, 4, 5]),
+        table('Date,ETH', ...[1, 2, 3, 3, 4, 5].map((day) => `2026-11-0${day},0.1`)),
+      ],
+      '1.1; possible-duplicates b.csv:2,3,4,6,7',
+      BY_DAY,
+    ],
+    "for one transaction that pays two of a tax program's groups": [
+      ['A', 'B'].map((group) =>
+        table('Type,Buy,Cur.,Sell,Cur.,Exchange,Group,Comment,Date,Tx-ID', `Deposit,2,ETH,,,Ledger,${group},,@1,0x1`),
+      ),
+      '4; possible-duplicates b.csv:2',
+    ],
     'for an account that was renamed between two exports': [
       ['Main', 'Savings'].map((name) => table(LEDGER_LIVE, `@1,Confirmed,ETH,IN,2,0,0x1,${name},0xa,USD,1,1`)),
       '4; possible-duplicates b.csv:2',
@@ -211,6 +248,11 @@ describe('equal payments in two tables both count, without a warning', () => {
     'if two shops sell at one fixed price, and have dates without times': [
       [createSales('Order', [1, 1, 2, 3, 3, 4]), createSales('Buyer', [1, 2, 2, 3, 4, 4])],
       '1.2',
+      BY_DAY,
+    ],
+    'if two such shops sell on exactly the same days': [
+      [createSales('Order', [1, 2, 3]), createSales('Buyer', [1, 2, 3])],
+      '0.6',
       BY_DAY,
     ],
     'if they are the salaries of named employees': [

@@ -15,6 +15,7 @@ describe('the note about columns that were not valued', () => {
     interest: ['Time,Currency,Size,Proceeds\n@1,ETH,12.5,0.0001', ['Proceeds']],
     'rewards in rows without another amount': ['Time,Amount ETH,Block rewards\n@1,0.01,0\n@2,0,1', ['Block rewards']],
     'amounts with a decimal comma': ['Time;ETH;Extra\n@1;1,5;0,25', ['Extra']],
+    'fractions under a header that is usually a count': ['Time,ETH,Blocks\n@1,1.5,0.05', ['Blocks']],
     'a fee in dollars': ['Time,ETH,Fee (USD)\n@1,1.5,3', ['Fee (USD)']],
     'every column of a long list': [
       'Time,ETH,Fee,Gas fee,Tip,Bonus,MEV,Rebate\n@1,1.5,0.1,0.2,0.3,0.4,0.5,0.6',

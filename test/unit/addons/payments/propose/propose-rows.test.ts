@@ -31,6 +31,6 @@ describe("a failed transfer in Blockscout's internal transactions", () => {
 
   it("is not confused with another table's ErrCode", async () => {
     assert.equal(await readOutcomes('Time,ETH,ErrCode\n@1,1.5,OK'), '1.5')
-    assert.equal(await readOutcomes('Time,ETH,ErrCode\n@1,1.5,none'), '1.5')
+    assert.equal(await readOutcomes('Time,ETH,CallType,ErrCode\n@1,1.5,call,none'), '1.5')
   })
 })

@@ -18,7 +18,11 @@ describe("the time zone in a file's name", () => {
     'history(GMT+5.5).csv': '+05:30',
     'history(UTC+0).csv': 'UTC',
     'history_2026-11_UTC-5.csv': '-05:00',
-    'history-UTC.csv': 'UTC',
+    'history (UTC).csv': 'UTC',
+    'history-UTC+2.csv': '+02:00',
+    'export 2026-12-01 14:05 (UTC).csv': undefined,
+    'export 2026-12-01 14-05 UTC+1.csv': undefined,
+    'stepn_GMT_ETH_trades.csv': undefined,
     'export 2026-11-25 14-05-06 UTC.csv': undefined,
     'export_20261125T140506_UTC.csv': undefined,
     'sales-UTC-11.csv': undefined,
@@ -42,6 +46,22 @@ describe("the time zone in a file's name", () => {
         '07:05',
       )
     }
+  })
+
+  it('comes with a caution only if it overrides another zone', async () => {
+    for (const [timezone, count] of [
+      ['UTC', 1],
+      ['+07:00', 0],
+    ] as const) {
+      const [file] = await readTable(TABLE, { name: 'a(UTC+7).csv', timezone })
+      assert.equal(file?.sheets[0]?.cautions.filter((caution) => caution.includes('zone')).length, count)
+    }
+  })
+
+  it('does not override --timezone for a later file that is read with its mapping', async () => {
+    const mapping = await saveMapping(TABLE, { name: 'a(UTC+7).csv' })
+    assert.equal(await readUtcTime(TABLE, { mapping }), '07:05')
+    assert.equal(await readUtcTime(TABLE, { mapping, timezone: 'UTC' }), '14:05')
   })
 
   it('yields to a zone in the table, also with a saved mapping', async () => {

@@ -21,6 +21,14 @@ describe('trades of another coin that are priced in ether', () => {
     assert.equal(await readOutcomes(TRADES, { asset: 'Coin', otherSide: 'Total' }), '-0.2525, 0.123')
   })
 
+  for (const quote of ['Quote', 'Price Currency']) {
+    it(`are not left out if "${quote}" has the currency of the price`, async () => {
+      const table = `Date,Side,Base,${quote},Amount,Price,Total\n@1,Buy,LINK,ETH,50.5,0.005,0.2525\n@2,Buy,ETH,USD,1.5,3000,4500`
+      assert.deepEqual(await listChoices(table, { asset: 'Base' }), ['otherSide: Total,none'])
+      assert.equal(await readOutcomes(table, { asset: 'Base', otherSide: 'Total' }), '-0.2525, 1.5')
+    })
+  }
+
   it("never offer the coin's quantity as an amount of ether", async () => {
     assert.deepEqual(await listChoices(TRADES, { asset: 'Coin', amount: 'Total' }), ['otherSide: none'])
   })
@@ -35,6 +43,9 @@ describe('trades of another coin that are priced in ether', () => {
     'Base,Quote,Amount,Price': ['LINK,ETH,50.5,0.005', 'Base,Quote'],
     'Token,Amount,Currency,Total': ['Chainlink,50.5,ETH,0.2525', 'Token,Currency'],
     'Pair,Amount,Price,Currency': ['LINK/ETH,50.5,0.005,ETH', 'Pair,Currency'],
+    'Pair,Currency,Amount,Price,Total': ['LINK/ETH,ETH,50.5,0.005,0.2525', 'Pair,Currency'],
+    'Security,Amount,Price,Currency': ['PENDLE,50.5,0.005,ETH', 'Security,Currency'],
+    'Coin,Amount,Price,Currency': ['MNT,50.5,0.005,ETH', 'Coin,Currency'],
     'Coin,Currency,Amount,Price': ['ETH,USD,1.5,3000\n@2,LINK,ETH,50.5,0.005', 'Coin,Currency'],
   }
   for (const [header, [row, choices]] of Object.entries(layouts)) {
@@ -53,6 +64,11 @@ describe('an amount of ether causes no question about its asset', () => {
     'Pair,Currency,Amount,Price': 'LINK/ETH,ETH,1.5,0.005',
     'Invoice currency,Currency,Amount,Rate': 'USDC,ETH,1.5,3000',
     'Currency,Total,Coin,Amount': 'USDT,4500,ETH,1.5',
+    'Crypto Wallet,Currency,Amount,Price': 'Ledger,ETH,1.5,3',
+    'Product,Amount,Currency,Rate': 'PRO,1.5,ETH,3000',
+    'Item,Amount,Currency,Price': 'PRO,1.5,ETH,1.5',
+    'Token Name,Amount,Currency,Value': 'Bored Ape,1.5,ETH,4500',
+    'Pair,Amount,Currency,Price': 'LINK/ETH,1.5,ETH,0.005',
     'Token,Amount,Currency': 'BAYC,1.5,ETH',
   }
   for (const [header, row] of Object.entries(layouts)) {
