@@ -107,6 +107,21 @@ describe('a running node', () => {
     assert.equal(await bobNode.report({ settledBefore: 20 }), 10)
   })
 
+  it("doesn't let the database's clock make rounds final by writing a row after a pause", async (t) => {
+    const database = await createTestDatabase(t)
+    const { table } = await startNode(database, { key: alice })
+    await database.query(STOP_ALL_NODES)
+    await table.write([priceRow()])
+    assert.equal(await table.findLastFinalRound(), -1)
+  })
+
+  it("writes no row if it can't register, because the other nodes wouldn't wait for it", async (t) => {
+    const database = await createTestDatabase(t)
+    await database.query('ALTER TABLE signer_quiet_periods ADD CONSTRAINT refuse CHECK (false)')
+    const table = openPriceTable(database, { quietPeriod: { signer: alice.address, durationMs: 1_000 } })
+    await assert.rejects(table.write([priceRow()]), { name: 'TableUnavailableError' })
+  })
+
   it('is held up by a node of release 1.3 until the deadline', async (t) => {
     const database = await createTestDatabase(t)
     const { report } = await startNode(database, { key: alice })

@@ -2,9 +2,12 @@
 
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { getDayRounds } from '../../../../src/agreements/days/open-days.ts'
+import { TEST_CHAIN } from '../../../helpers/agreements/members/version-chains.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { getOutcomeKinds, openPriceTable } from '../../../helpers/db/price-tables.ts'
+import { signDayChain } from '../../../helpers/protocol/signed-days.ts'
 import { price, round, statement } from '../../../helpers/protocol/statements.ts'
 
 const ROUNDS = { from: statement().round, before: round(statement().round + 1) }
@@ -29,6 +32,26 @@ describe('a node notices', () => {
       await database.query(`${AS_REPLICA}; ${removal}; SELECT pg_stat_force_next_flush()`)
       assert.notEqual((await table.readContents(ROUNDS)).removals, before.removals, removal)
     }
+  })
+
+  it('that row-level security hides rows from it, instead of signing a day without them', async (t) => {
+    const database = await createTestDatabase(t)
+    const { role, url } = await database.createRole()
+    await database.query(
+      `GRANT ALL ON ALL TABLES IN SCHEMA public TO ${role}; ALTER TABLE prices ENABLE ROW LEVEL SECURITY`,
+    )
+    await assert.rejects(openPriceTable(database, { url }).readRawRows(ROUNDS, []), { code: 'no-permission' })
+  })
+
+  it('that the database has refused a signed day or a version', async (t) => {
+    const database = await createTestDatabase(t)
+    await database.query(`
+      ALTER TABLE signed_days ADD CONSTRAINT refuse CHECK (false);
+      ALTER TABLE network_versions ADD CONSTRAINT refuse CHECK (false)`)
+    const { days, versions, options } = openPriceTable(database)
+    const record = signDayChain([20_000])[0] ?? assert.fail()
+    await assert.rejects(days.saveDay(record, getDayRounds(record.record.day, options)), /refuse/)
+    await assert.rejects(versions.saveVersions(TEST_CHAIN), /refuse/)
   })
 
   it('every change to the rows of a day that it has already checked', async (t) => {

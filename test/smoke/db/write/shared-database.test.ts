@@ -51,8 +51,11 @@ describe('in a database that another network uses too', () => {
       ]),
     )
 
+    const [rawRow] = await table.readRawRows(rounds, [])
+    assert.equal(rawRow?.intervalMs, `${INTERVAL_MS}`)
+
     assert.equal(await table.findLastRound(rounds.before), 2)
-    assert.equal(await table.findLastRoundListing(bob.address, rounds), 2)
+    assert.equal(await table.findLastRoundListing(bob.address, { ...rounds, from: round(2) }), 2)
     assert.equal(await table.findLastRoundListing(bob.address, { ...rounds, from: round(3) }), undefined)
     assert.equal(await table.findLastRoundListing(dave.address, rounds), undefined)
   })
