@@ -56,15 +56,15 @@ async function setUp(t: TestContext, { isKeyNew = true } = {}) {
   }
 
   /** Waits until the node has either signed a day, or reported that it can't. */
-  function untilSignedOrOverdue(node: ObservedNode, day: number): Promise<void> {
-    const isDecided = async () => (await hasRecord(day)) || (await readProblemCodes(node)).includes('unsigned-days')
-    return network.until(isDecided, 'the day is signed or overdue')
+  function untilSignedOrRefused(node: ObservedNode, day: number): Promise<void> {
+    const hasRefused = () => node.line('warn', /cannot sign this day/) !== undefined
+    return network.until(async () => hasRefused() || (await hasRecord(day)), 'the day is signed or refused')
   }
 
   await table.write([createRow()])
   if (isKeyNew) useDisk((disk) => disk.openSigningHistory(alice.address, { isNew: true }))
   const start = () => network.startNode('alice', alice)
-  const queries = { hasRecord, listSignedDays, untilSignedOrOverdue }
+  const queries = { hasRecord, listSignedDays, untilSignedOrRefused }
   return { database, table, network, yesterday, createRow, useDisk, start, ...queries }
 }
 
@@ -108,7 +108,7 @@ describe('a real node does not sign a day', () => {
   })
 
   it('that ended before its existing key got a new disk', async (t) => {
-    const { table, yesterday, start, listSignedDays, untilSignedOrOverdue } = await setUp(t, { isKeyNew: false })
+    const { table, yesterday, start, listSignedDays, untilSignedOrRefused } = await setUp(t, { isKeyNew: false })
     // Without a recent record, the node would wait for a backup anyway.
     const earlierDay = (yesterday - 1) as DayNumber
     const rounds = getDayRounds(earlierDay, table.options)
@@ -116,12 +116,12 @@ describe('a real node does not sign a day', () => {
     await table.days.saveDay(signDay(earlierDay, contents, { signers: [alice] }), rounds)
 
     const node = await start()
-    await untilSignedOrOverdue(node, yesterday)
+    await untilSignedOrRefused(node, yesterday)
     assert.deepEqual(await listSignedDays(node), [])
   })
 
   it('once it has stopped because another process uses its key', async (t) => {
-    const { table, network, yesterday, start, hasRecord, listSignedDays, untilSignedOrOverdue } = await setUp(t)
+    const { table, network, yesterday, start, hasRecord, listSignedDays, untilSignedOrRefused } = await setUp(t)
     const node = await start()
     await network.until(() => hasRecord(yesterday), 'the first day is signed')
     await network.until(async () => {
@@ -132,7 +132,7 @@ describe('a real node does not sign a day', () => {
     }, 'the node stops signing')
 
     network.clock.compute(DAY_MS)
-    await untilSignedOrOverdue(node, yesterday + 1)
+    await untilSignedOrRefused(node, yesterday + 1)
     assert.deepEqual(await listSignedDays(node), [yesterday])
   })
 
