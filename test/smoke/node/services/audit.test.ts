@@ -5,10 +5,13 @@ import type { PriceRow } from '../../../../src/core/consensus/price-rows.ts'
 import { SecretValue } from '../../../../src/lib/secrets/secret-value.ts'
 import { createMetrics } from '../../../../src/node/monitoring/metrics/metrics.ts'
 import { Shutdown } from '../../../../src/node/runtime/shutdown.ts'
-import { createAudit } from '../../../../src/node/services/audit.ts'
+import { createAudit, createAuditPolicy } from '../../../../src/node/services/audit.ts'
 import { systemClock } from '../../../../src/lib/clock.ts'
+import type { RawRow } from '../../../../src/db/write/raw-row.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createRowRules } from '../../../../src/protocol/row-validity.ts'
+import { parseReportedSigners } from '../../../../src/protocol/signer-set.ts'
+import { createSettings } from '../../../helpers/core/test-driver.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../../helpers/db/price-tables.ts'
@@ -43,4 +46,17 @@ it("the audit leaves an unlisted key's signature out of the node's copy of a row
 
   const { attestation } = await until(() => kept[0], 'the audit has read the row')
   assert.deepEqual(new Set(attestation.signatures.keys()), new Set(listed))
+})
+
+it("the node's copy of a row vouches for that row unless one of its signatures has been revoked", () => {
+  const { attestation } = priceRow({}, [alice, bob, carol])
+  const { network, observedAt, round } = attestation.statement
+  const row = { id: attestation.id, network, observedMs: `${observedAt}` } as RawRow
+  const findSigners = (aliceEntry: string) => {
+    const signers = parseReportedSigners([aliceEntry, bob.address, carol.address])
+    const rowRules = createRowRules(createFixedSettings({ ...createSettings([]), signers }))
+    return createAuditPolicy({ rowRules, copies: { find: () => attestation } }).findAcceptedSigners(row)
+  }
+  assert.equal(findSigners(alice.address)?.length, 3)
+  assert.equal(findSigners(`${alice.address}@-${round - 1}`), undefined)
 })
