@@ -20,7 +20,7 @@ const ONE_PAIR = { pairs: ['ETH-USD'] }
 const hang = (): Promise<never> => new Promise(() => undefined)
 
 /** Returns the network's settings with a shorter or longer list of signers. */
-function listSigners(network: CursorNetwork, count: number): SettingsByRound {
+function withSigners(network: CursorNetwork, { count }: { count: number }): SettingsByRound {
   const { signers } = createSettings(getSimulatedKeys(count))
   return createFixedSettings({ ...network.world.settings.at(round(0)), signers })
 }
@@ -39,7 +39,7 @@ function cacheDays(table: TableBackend): TableBackend {
 describe('a round stays open', () => {
   it("on a node whose list is missing a signer, although it has all rows of that list's signers", async () => {
     const network = new CursorNetwork({ tables: 'own', settings: ONE_PAIR })
-    network.getMachine(0).settings = listSigners(network, 3)
+    network.getMachine(0).settings = withSigners(network, { count: 3 })
     network.start(0, 1, 2)
     await network.runUntil({ round: 0, seconds: 200 })
     assert.equal(network.countRows({ node: 0, round: 0 }), 3)
@@ -48,7 +48,7 @@ describe('a round stays open', () => {
 
   it('while a node of the database that has seen other settings has no peers', async () => {
     const network = new CursorNetwork({ tables: 'shared', settings: ONE_PAIR })
-    network.getMachine(3).settings = listSigners(network, 5)
+    network.getMachine(3).settings = withSigners(network, { count: 5 })
     network.start(0, 1, 2, 3)
     await network.runUntil({ elapsedSeconds: 15 })
     network.world.network.startOutage((...link) => link.includes(3))
@@ -135,7 +135,7 @@ describe('a round stays open', () => {
 
   it('while restarted peers hold its rows for the quiet period', async () => {
     const network = new CursorNetwork({ tables: 'own', settings: ONE_PAIR })
-    for (const index of [1, 2]) network.addWaitingRow({ node: index, round: -5 })
+    for (const node of [1, 2]) network.addWaitingRow({ node, round: -5 })
     network.start(0, 1, 2)
     await network.runUntil({ elapsedSeconds: 25 })
     assert.ok(network.getCursor({ node: 0 }) <= -5)

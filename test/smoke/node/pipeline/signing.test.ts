@@ -21,10 +21,14 @@ function useNewDisk(machine: Machine, backends: Partial<NodeBackends> = {}): voi
   }
 }
 
-function startCopyOfFirstNode(network: CursorNetwork, index: number, backends: Partial<NodeBackends> = {}): void {
+function startCopyOfFirstNode(
+  network: CursorNetwork,
+  { node }: { node: number },
+  backends: Partial<NodeBackends> = {},
+): void {
   const key = createLocalSigner(network.world.curve, network.getMachine(0).key)
-  useNewDisk(network.getMachine(index), { key, ...backends })
-  network.start(index)
+  useNewDisk(network.getMachine(node), { key, ...backends })
+  network.start(node)
 }
 
 describe('a signer with a new disk', () => {
@@ -55,7 +59,7 @@ describe('a signer with a new disk', () => {
     await network.runUntil({ elapsedSeconds: 20 })
     // The original signs nothing more, so only its statuses show that it is still running.
     network.getMachine(0).sourceState.isDown = true
-    startCopyOfFirstNode(network, 3)
+    startCopyOfFirstNode(network, { node: 3 })
     await network.runUntil({ round: 1, seconds: 30 })
     assert.deepEqual(network.listSignedRounds({ node: 3 }), [])
   })
@@ -223,7 +227,8 @@ it('a signer refuses a late proposal if only the shared table shows that the rou
     const signatures = new Map([...row.signatures].filter(([signer]) => signer === row.statement.proposer))
     engine?.handle({ kind: 'received', attestation: { ...row, signatures }, reemit: false }, clock.now())
   }
-  database.insert([{ attestation: network.createRow({ proposer: 1, round: 0 }), lastSignedAtMs: 0 }], 1)
+  const writer = 1
+  database.insert([{ attestation: network.createRow({ proposer: 1, round: 0 }), lastSignedAtMs: 0 }], writer)
   await network.runUntil({ round: 0, seconds: 70 })
   network.start(3)
   await network.runUntil({ round: 0, seconds: 150 })
@@ -239,7 +244,7 @@ it('of two single nodes with the same key and database, the later one stops, and
   await network.runUntil({ round: 0, seconds: 300 })
   const conflictRounds: number[] = []
   const evidence = { save: ({ slot }: Equivocation) => void conflictRounds.push(slot.round - network.firstRound) }
-  startCopyOfFirstNode(network, 1, { evidence })
+  startCopyOfFirstNode(network, { node: 1 }, { evidence })
   await network.runUntil({ round: 4, seconds: 10 })
   assert.deepEqual(
     [network.listSignedRounds({ node: 0 }), network.listSignedRounds({ node: 1 })],
@@ -257,7 +262,7 @@ describe('with short rounds, the later of two single nodes with the same key sto
       network.start(0)
       await network.runUntil({ round: 2, seconds: 5 })
       network.getMachine(1).clock.jump(copyAheadMs)
-      startCopyOfFirstNode(network, 1)
+      startCopyOfFirstNode(network, { node: 1 })
       await network.runUntil({ round: 12 })
       // It sits out round 5, and stops once the poll after its next row shows that the original is still signing.
       assert.deepEqual(network.listSignedRounds({ node: 1 }), [4, 6])

@@ -42,11 +42,13 @@ it('a node rewrites a lost row that it knows only from a signed day', async () =
   const network = new CursorNetwork(SINGLE_NODE)
   const machine = network.getMachine(0)
   const row = { attestation: network.createRow({ proposer: 0, round: -200 }), lastSignedAtMs: 0 }
-  machine.database.insert([row], 1)
+  const otherWriter = 1
+  machine.database.insert([row], otherWriter)
   machine.waitForSettings = async (node) => node.settle(row, { kind: 'present' })
   network.start(0)
   await network.runUntil({ elapsedSeconds: 20 })
-  machine.database.failOver(0)
+  const survivingFraction = 0
+  machine.database.failOver(survivingFraction)
   await network.runUntil({ round: 0 })
   assert.equal(network.countRows({ node: 0, round: -200 }), 1)
 })
