@@ -51,7 +51,7 @@ it("the audit leaves an unlisted key's signature out of the node's copy of a row
 it("the node's copy of a row vouches for that row unless one of its signatures has been revoked", () => {
   const { attestation } = priceRow({}, [alice, bob, carol])
   const { network, observedAt, round } = attestation.statement
-  const row = { id: attestation.id, network, observedMs: `${observedAt}` } as RawRow
+  const row = { table: 'prices', place: '(0,1)', id: attestation.id, network, observedMs: `${observedAt}` } as RawRow
   const findSigners = (aliceEntry: string) => {
     const signers = parseReportedSigners([aliceEntry, bob.address, carol.address])
     const rowRules = createRowRules(createFixedSettings({ ...createSettings([]), signers }))
