@@ -1,5 +1,6 @@
 import type { FetchOptions, FetchResponse } from './json-rpc-client.ts'
 import { lightFetch } from './light-fetch.ts'
+import { isProxyEnabled } from './node-http.ts'
 import { MAX_REDIRECTS, REDIRECT_STATUSES, createRedirectLimitError, resolveRedirect } from './redirects.ts'
 
 /** After these redirects, the request is repeated. After the others, the response is fetched with GET. */
@@ -10,9 +11,12 @@ const REPEAT_STATUSES = new Set([307, 308])
  * gets no answer from DNS would hold up all others. As with `fetch`, a redirect to another origin doesn't get the password.
  */
 export async function fetchWithRedirects(url: string, options: FetchOptions): Promise<FetchResponse> {
+  // A proxy looks up the names itself. Only `fetch` tunnels plain HTTP, and falls back to HTTP_PROXY for HTTPS.
+  if (isProxyEnabled()) return fetch(url, options)
+
   let target = new URL(url)
   let { method, body } = options
-  const headers = { ...options.headers }
+  const headers: Record<string, string> = { accept: '*/*', 'accept-encoding': 'gzip', ...options.headers }
   for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
     const response = await lightFetch(target.href, { method, headers, body, signal: options.signal })
     const location = response.headers.get('location')

@@ -1,5 +1,7 @@
 import { type Agent, type IncomingMessage, request as httpRequest } from 'node:http'
 import { request as httpsRequest } from 'node:https'
+import { type Readable, pipeline } from 'node:stream'
+import { constants, createGunzip } from 'node:zlib'
 import { hostLookups } from '../host-lookups.ts'
 import { type FetchOptions, type FetchResponse, JsonRpcTransportError } from './json-rpc-client.ts'
 
@@ -18,7 +20,7 @@ export async function lightFetch(url: string, options: LightFetchOptions): Promi
   return {
     status: response.statusCode ?? 0,
     headers: { get: (name) => response.headers[name]?.toString() ?? null },
-    text: () => readBody(response, options.maxResponseBytes),
+    text: () => readBody(decompress(response), options.maxResponseBytes),
   }
 }
 
@@ -43,6 +45,14 @@ function sendRequest(
     })
     request.end(body)
   })
+}
+
+function decompress(response: IncomingMessage): Readable {
+  if (response.headers['content-encoding'] !== 'gzip') return response
+  // Without this option, the empty body of a redirect or an error would count as corrupt.
+  const gunzip = createGunzip({ finishFlush: constants.Z_SYNC_FLUSH })
+  // The reader of the returned stream gets any error, so the callback has nothing to do.
+  return pipeline(response, gunzip, () => undefined)
 }
 
 async function readBody(response: AsyncIterable<Buffer>, maxBytes = Infinity): Promise<string> {

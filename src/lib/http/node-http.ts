@@ -17,6 +17,7 @@ import { encodeCredentials } from './url-credentials.ts'
 /** A generous limit. The largest response is a day's price file, which is 40 MB with one-second rounds and four signers. */
 const MAX_RESPONSE_BYTES = 200_000_000
 const UNAUTHORIZED = 401
+const MISDIRECTED_REQUEST = 421
 
 /**
  * The global agents give up on a connection after five seconds, which is how long a lookup takes if a name server is down. They
@@ -80,8 +81,9 @@ export async function sendNodeRequest(url: URL, options: RequestOptions): Promis
   throw createRedirectLimitError()
 }
 
-/** Explains an error status that is caused by the URL's credentials. Returns undefined for any other status. */
+/** Explains an error status that is caused by the URL's host name or credentials. Returns undefined for any other status. */
 export function getStatusAdvice(status: number): string | undefined {
+  if (status === MISDIRECTED_REQUEST) return "check the host name in the URL, or add it to the node's GP_HTTPHOSTS"
   if (status !== UNAUTHORIZED) return undefined
   return "check the user name and password in the URL. They aren't passed on if the URL redirects to another server"
 }
@@ -120,10 +122,13 @@ export function withCredentials(url: URL, source: URL | undefined): URL {
   return copy
 }
 
+/** Whether Node.js uses a proxy from the environment, because of NODE_USE_ENV_PROXY or --use-env-proxy. */
+export function isProxyEnabled(): boolean {
+  return globalAgent.options.proxyEnv !== undefined
+}
+
 async function sendOverAnyRoute(url: URL, options: RequestOptions): Promise<NodeResponse> {
-  // Node.js sets this for NODE_USE_ENV_PROXY and --use-env-proxy.
-  const isProxyEnabled = globalAgent.options.proxyEnv !== undefined
-  if (!isProxyEnabled) return send(url, 'direct', options)
+  if (!isProxyEnabled()) return send(url, 'direct', options)
   if (isLoopback(url)) return sendToLoopback(url, options)
   const { origin } = url
   return sendWithProxyFallback({ origin, signal: options.signal }, (route, signal) =>
