@@ -27,7 +27,7 @@ import { readCompiledContract } from './compiled-contract.ts'
 import { defer } from '../defer.ts'
 import type { DevChain } from './dev-chain.ts'
 import { ManualClock } from '../manual-clock.ts'
-import { RpcServer, type ServerBehaviour, waitForPendingRequests } from './rpc-server.ts'
+import { RpcServer, type ServerBehaviour, sendToRpcServer, waitForPendingRequests } from './rpc-server.ts'
 import {
   INTERVAL_MS,
   OBSERVED_AT,
@@ -182,7 +182,7 @@ export class PushWorld {
       warn(message)
     }
     const logger: Logger = { debug: ignore, info: ignore, warn, error, bug: error, child: () => logger }
-    const clients = servers.map(({ url }) => new ChainClient(new SecretValue(url), clock))
+    const clients = servers.map(({ url }) => new ChainClient(new SecretValue(url), clock, { send: sendToRpcServer }))
     const chain = new Chain(clock, clients, chainId)
     const account = new Account<FeedPush>({ clock, chain }, key)
     const latestPrice = async (_: string, trust: PriceOptions): Promise<VerifiedPrice> => this.#getNewestPrice(trust)

@@ -1,5 +1,6 @@
 import { Transaction } from 'micro-eth-signer'
 import type { Clock } from '../../../src/lib/clock.ts'
+import type { FetchOptions } from '../../../src/lib/http/json-rpc-client.ts'
 import type { Address } from '../../../src/protocol/address.ts'
 import type { Hex } from '../../../src/protocol/hex.ts'
 import { RpcError } from './dev-chain.ts'
@@ -62,22 +63,21 @@ export async function waitForPendingRequests(): Promise<boolean> {
   return true
 }
 
-// Real connections would use most of the CPU time of these tests.
-const connectedFetch = globalThis.fetch
-globalThis.fetch = async (url, options) => {
-  const server = typeof url === 'string' ? servers.get(url) : undefined
-  if (server === undefined) return connectedFetch(url, options)
+/** Calls the server with this URL directly, because real connections would use most of the CPU time of these tests. */
+export async function sendToRpcServer(url: string, { body }: FetchOptions): Promise<Response> {
+  const server = servers.get(url)
+  if (server === undefined) throw new Error(`no RpcServer has the URL ${url}`)
   underWay++
   try {
-    return await server.respond(JSON.parse(options?.body as string) as Request)
+    return await server.respond(JSON.parse(body) as Request)
   } finally {
     if (--underWay === 0) onIdle()
   }
 }
 
 /**
- * An RPC server for a {@link VirtualChain}, with the limits, failures and error messages of real servers. `fetch` calls
- * it directly, based on its URL.
+ * An RPC server for a {@link VirtualChain}, with the limits, failures and error messages of real servers. Clients reach
+ * it through {@link sendToRpcServer}.
  */
 export class RpcServer {
   readonly url = `http://rpc-${servers.size}.invalid/`

@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net'
 import { describe, it } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
 import { systemClock } from '../../../../src/lib/clock.ts'
+import { fetchWithRedirects } from '../../../../src/lib/http/fetch-with-redirects.ts'
 import { SecretValue } from '../../../../src/lib/secrets/secret-value.ts'
 import { ChainClient, ChainError } from '../../../../src/core/sources/chain/chain-client.ts'
 import { FeedContract, decodeRevertReason } from '../../../../src/addons/push/feed-contract.ts'
@@ -39,7 +40,10 @@ describe('FeedContract', () => {
         return Promise.reject(new ChainError('execution reverted', { code: 'reverted' }))
       }
     }
-    const feed = new FeedContract(new RevertingChain(new SecretValue('http://127.0.0.1:1'), systemClock), alice.address)
+    const feed = new FeedContract(
+      new RevertingChain(new SecretValue('http://127.0.0.1:1'), systemClock, { send: fetchWithRedirects }),
+      alice.address,
+    )
     await assert.rejects(feed.readConstants(), {
       message: new RegExp(`^${alice.address} .*: execution reverted$`),
     })
@@ -62,6 +66,7 @@ describe('decodeRevertReason', () => {
     const client = new ChainClient(
       new SecretValue(`http://127.0.0.1:${(server.address() as AddressInfo).port}`),
       systemClock,
+      { send: fetchWithRedirects },
     )
     const found: unknown[] = []
     for (data of [NO_DATA, { message: 'reverted', data: NO_DATA }, '0x', '0x1', '0xbad1', `${NO_DATA}00`, null, 7]) {
