@@ -20,20 +20,24 @@ export function getConnectionAdvice(error: unknown, url: URL): string {
   if (code === 'ECONNREFUSED') return 'start the node, or specify another one with --url URL'
 
   return (
-    getDnsAdvice(code, url) ??
+    getDnsAdvice(error, url) ??
     getTlsAdvice(code, reason) ??
     'the node may be running but too busy to respond in time: try again, or check its log'
   )
 }
 
-function getDnsAdvice(code: string, { hostname }: URL): string | undefined {
+/** Whether a request has timed out while it waited for DNS. If the lookup ended earlier, the node has had time to respond. */
+export function isLookupTimeout(error: unknown, { hostname }: URL): boolean {
+  return getErrorCode(error) === 'ECONNABORTED' && hostLookups.hasDelayed(hostname, SLOW_LOOKUP_MS)
+}
+
+function getDnsAdvice(error: unknown, url: URL): string | undefined {
+  const code = getErrorCode(error)
   if (isNameServerFailure(code)) return `the DNS lookup failed: ${DNS_ADVICE}`
   if (code === 'ENOTFOUND') {
     return `the host name is unknown: correct the URL, or ${DNS_ADVICE}. If the name belongs to a container, start it`
   }
-  // If the lookup ended earlier, the node has had time to respond.
-  const wasWaitingForDns = code === 'ECONNABORTED' && hostLookups.hasDelayed(hostname, SLOW_LOOKUP_MS)
-  return wasWaitingForDns ? `the DNS lookup timed out: ${DNS_ADVICE}` : undefined
+  return isLookupTimeout(error, url) ? `the DNS lookup timed out: ${DNS_ADVICE}` : undefined
 }
 
 function getTlsAdvice(code: string, reason: string): string | undefined {

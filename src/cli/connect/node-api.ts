@@ -6,13 +6,13 @@ import type { ApiJson } from '../../api/schemas/api-schemas.ts'
 import { getErrorCode } from '../../lib/errors.ts'
 import { toFullPath } from '../../lib/full-path.ts'
 import { isObject } from '../../lib/json.ts'
-import { getStatusAdvice, resolveNodeUrl, sendNodeRequest } from '../../lib/http/node-http.ts'
+import { type NodeResponse, getStatusAdvice, resolveNodeUrl, sendNodeRequest } from '../../lib/http/node-http.ts'
 import { redactUrls } from '../../lib/secrets/redact-urls.ts'
 import { escapeUnprintable, tryParseJson } from '../../lib/text.ts'
 import { CommandError } from '../errors.ts'
 import type { NodeFlags } from '../options/flags.ts'
 import { readVariables } from '../runtime.ts'
-import { getConnectionAdvice } from './connection-advice.ts'
+import { getConnectionAdvice, isLookupTimeout } from './connection-advice.ts'
 import { findHttpAddresses, getSearchDirectories } from './local-nodes.ts'
 
 /** This is several times a node's database timeout, so that we receive the node's error message instead of timing out first. */
@@ -77,9 +77,10 @@ export class NodeApi {
    */
   async request(path: string, signal?: AbortSignal): Promise<RawResponse> {
     const url = this.#resolveUrl(path)
-    const timeoutMs = HEALTH_PATHS.has(path) ? HEALTH_TIMEOUT_MS : REQUEST_TIMEOUT_MS
     try {
-      const { status, bytes } = await sendNodeRequest(url, { signal, timeoutMs })
+      const { status, bytes } = HEALTH_PATHS.has(path)
+        ? await sendHealthRequest(url, signal)
+        : await sendNodeRequest(url, { signal, timeoutMs: REQUEST_TIMEOUT_MS })
       return { status, text: bytes.toString(), bytes }
     } catch (cause) {
       const code = getErrorCode(cause)
@@ -97,6 +98,16 @@ export class NodeApi {
     const base = new URL(this.#urlWithPassword)
     base.pathname = base.pathname.replace(/\/(?:livez|readyz|readyz\/signing|healthz)?$/, '')
     return resolveNodeUrl(base.href, path)
+  }
+}
+
+/** If the first name server is down, the lookup alone exceeds the timeout. A second attempt joins that lookup, and gets more time. */
+async function sendHealthRequest(url: URL, signal: AbortSignal | undefined): Promise<NodeResponse> {
+  try {
+    return await sendNodeRequest(url, { signal, timeoutMs: HEALTH_TIMEOUT_MS })
+  } catch (error) {
+    if (!isLookupTimeout(error, url)) throw error
+    return sendNodeRequest(url, { signal, timeoutMs: REQUEST_TIMEOUT_MS })
   }
 }
 

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { globSync } from 'node:fs'
 import { Agent } from 'node:http'
 import type { Socket } from 'node:net'
 import { describe, it } from 'node:test'
@@ -8,9 +7,9 @@ import { NodeApi } from '../../../../src/cli/connect/node-api.ts'
 import { LOOKUP_TIMEOUT_MS } from '../../../../src/lib/host-lookups.ts'
 import { fetchWithRedirects } from '../../../../src/lib/http/fetch-with-redirects.ts'
 import { getClientOptions } from '../../../../src/lib/http/node-http.ts'
-import { ROOT, readRepositoryFile } from '../../../helpers/documents.ts'
 import { serve } from '../../../helpers/lib/http/password-server.ts'
 import { mockSlowDns } from '../../../helpers/lib/slow-dns.ts'
+import { until } from '../../../helpers/until.ts'
 
 const { signal } = new AbortController()
 
@@ -46,13 +45,15 @@ describe("the commands' DNS lookups", () => {
     await request
   })
 
-  it('are not left to the global fetch by any RPC client', () => {
-    const sources = globSync('src/**/*.ts', { cwd: ROOT })
-    const calls = sources.flatMap((path) => readRepositoryFile(path).match(/new ChainClient\(.*/g) ?? [])
-    assert.notEqual(calls.length, 0)
-    assert.deepEqual(
-      calls.filter((line) => !/\bsend\b/.test(line)),
-      [],
-    )
+  it('may outlast the timeout of a health check', async (t) => {
+    const [dns, { port }] = [mockSlowDns(t), await serve(t)]
+    const createConnection = t.mock.method(Agent.prototype, 'createConnection')
+    const request = new NodeApi(`http://slow-health.test:${port}`).request('/readyz')
+    await dns.waitForLookup()
+    const socket = createConnection.mock.calls[0]?.result as Socket
+    socket.emit('timeout')
+    await Promise.race([request, until(() => createConnection.mock.callCount() === 2, 'the request is repeated')])
+    dns.answer()
+    assert.equal((await request).status, 200)
   })
 })

@@ -6,6 +6,7 @@ import { describe, it } from 'node:test'
 import { getConnectionAdvice } from '../../../../src/cli/connect/connection-advice.ts'
 import { NodeApi } from '../../../../src/cli/connect/node-api.ts'
 import { defer } from '../../../helpers/defer.ts'
+import { serve } from '../../../helpers/lib/http/password-server.ts'
 import { createLookupError, mockSlowDns } from '../../../helpers/lib/slow-dns.ts'
 import { createSelfSignedCertificate } from '../../../helpers/self-signed.ts'
 
@@ -61,5 +62,12 @@ describe("the advice for a node whose name doesn't resolve", () => {
     assert.match(getConnectionAdvice(timeout, url), NAME_SERVERS)
     dns.answer(createLookupError('EAI_AGAIN'))
     await failure
+  })
+})
+
+describe('the advice for a node that refuses its host name', () => {
+  it('mentions GP_HTTPHOSTS', async (t) => {
+    const { host } = await serve(t, (_, response) => response.writeHead(421).end())
+    await assert.rejects(new NodeApi(`http://${host}`).get('/v1/network'), /GP_HTTPHOSTS/)
   })
 })
