@@ -9,6 +9,7 @@ import { encodeTimestampRequest } from '../../../../src/protocol/timestamps/time
 import { defer } from '../../../helpers/defer.ts'
 import { startLoginProxy } from '../../../helpers/lib/http/login-proxy.ts'
 import { AUTHORIZATION, CREDENTIALS, serve } from '../../../helpers/lib/http/password-server.ts'
+import { createLookupError, mockSlowDns, withHostName } from '../../../helpers/lib/slow-dns.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { createSampleDays } from '../../../helpers/db/verify/sample-archive.ts'
@@ -81,6 +82,24 @@ describe('a node with a timestamp server', { skip: WITHOUT_OPENSSL }, () => {
     assert.equal(stamper.getProblem(), undefined)
     stamper.stop()
     assert.equal(clock.pending, 0)
+  })
+
+  it("uses the server's last address while the name servers fail, and mentions them if there is none", async (t) => {
+    const dns = mockSlowDns(t)
+    const trusted = await createAuthority(t, CURVE)
+    const { host } = await serve(t, (_, response) => response.writeHead(503, { connection: 'close' }).end())
+    async function getProblem(dnsResult: string | Error): Promise<string> {
+      const { stamper } = createStamper(t, { servers: [withHostName(`http://${host}`, 'timestamps.test')], trusted })
+      const check = stamper.check()
+      await dns.waitForLookup()
+      dns.answer(dnsResult)
+      await check
+      return stamper.getProblem() ?? ''
+    }
+
+    assert.match(await getProblem(createLookupError('EAI_AGAIN')), /resolv\.conf/)
+    assert.match(await getProblem('127.0.0.1'), /HTTP 503/)
+    assert.match(await getProblem(createLookupError('EAI_AGAIN')), /HTTP 503/)
   })
 
   it('follows no redirect, which could pass on its password', async (t) => {
