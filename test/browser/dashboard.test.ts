@@ -35,6 +35,11 @@ describe('the dashboard', { skip: WITHOUT_BROWSER }, () => {
     await page.reload()
     await advice.getByText('GP_BOOTSTRAPADDR').waitFor()
     assert.equal(await advice.getByRole('listitem').count(), 1)
+
+    // A signer that has lost its key counts as an observer.
+    world.described = { role: 'observer', links: [], health }
+    await page.reload()
+    await advice.getByText(new RegExp(`${address}.*GP_SIGNERS`)).waitFor()
   })
 
   it("shows the round's whole time on a narrow screen", async (t) => {

@@ -26,6 +26,20 @@ function listIsolationChoices({ simulated, signers, self }: Network): readonly C
   return [{ goal: 'Sign prices alone, in a new network', command }, connect]
 }
 
+function describeIsolation({ role, self }: Network): string {
+  // A signer that has lost its key, or has the wrong list, counts as an observer too.
+  if (role === 'observer') {
+    return (
+      `This node's key, ${self}, is not on the list of signers. If the node should sign, check its key, and GP_SIGNERS or ` +
+      'the list of members. If it is an observer, it needs a peer, so stop it, set this variable, and start it again:'
+    )
+  }
+  return (
+    'This node has no peer to contact. If it is the first node of a network, start the others. ' +
+    'Otherwise, stop it, copy the variables that you need, and start it again:'
+  )
+}
+
 export function renderIsolationAdvice({ network }: PageState, isShown: boolean): void {
   const advice = getElement('placeholder-advice')
   const wasShown = !advice.hidden
@@ -34,11 +48,5 @@ export function renderIsolationAdvice({ network }: PageState, isShown: boolean):
   if (!isShown || wasShown || network === null) return
 
   const blocks = listIsolationChoices(network).map(({ goal, command }) => createCopyBlock(goal, command))
-  advice.replaceChildren(
-    createParagraph(
-      'This node has no peer to contact. If it is the first node of a network, start the others. ' +
-        'Otherwise, stop it, copy the variables that you need, and start it again:',
-    ),
-    createList(blocks),
-  )
+  advice.replaceChildren(createParagraph(describeIsolation(network)), createList(blocks))
 }
