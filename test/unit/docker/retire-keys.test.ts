@@ -38,7 +38,10 @@ describe('docker/retire-keys.sh', () => {
 
 describe('the recipes for a stolen key, with five signers', () => {
   const recipes = new Document('docs/compose-recipes.md')
-  const fiveSigners = { ...createVolumes('a', 'b', 'c', 'd', 'e'), 'engine/more-services': 'node3\nnode4\nnode5\n' }
+  const fiveSigners = {
+    ...createVolumes('a', 'b', 'c', 'd', 'e'),
+    'engine/more-services': 'node3\nnode4\nnode5\nnode-exporter\n',
+  }
 
   it('move every key', async (t) => {
     const { succeed, list, addProgram, write } = await createFakeEngine(t, fiveSigners)
