@@ -9,8 +9,10 @@ import { isHash, toHex } from '../../protocol/hex.ts'
 import {
   type NetworkVersion,
   type VersionId,
+  getVersionChange,
   getVersionChangeId,
   getVersionId,
+  hasValidNames,
   isMemberName,
 } from '../../protocol/members/network-version.ts'
 import {
@@ -244,7 +246,9 @@ function parsePending(curve: Curve, json: JsonObject, network: string, next: Nex
     proposed.push({ id, version, signatures, approvals: parseApprovals(curve, item['approvals'], electorate) })
   }
 
-  const certificates = parseCertificates(curve, json['certificates'] ?? [], electorate)
+  // This node would save and pass on a certificate, and release 1.17.0 rejects a file or message with an unknown character.
+  const offeredCertificates = parseCertificates(curve, json['certificates'] ?? [], electorate)
+  const certificates = offeredCertificates.filter(({ version }) => hasValidNames(getVersionChange(version)))
   return { changes, approvals, proposed, certificates }
 }
 

@@ -85,6 +85,11 @@ function toUnnamedMembers(signers: readonly TestSigner[]) {
   return signers.map(({ address }) => ({ signer: address, name: '' }))
 }
 
+function createRenamingCertificate(name: string) {
+  const renamed = members.map(({ address }) => ({ signer: address, name }))
+  return { ...nextVersion(first, { members: renamed, firstRound: 10 }, [alice]), approvals: [], ancestors: [] }
+}
+
 describe('decoding a members message', () => {
   it('verifies only the signatures of electors', async () => {
     const everybody = [...strangers, ...members]
@@ -168,6 +173,12 @@ describe('decoding a members message', () => {
     const unusable = { ...change, members: change.members.map((member) => ({ ...member, name: 'x\u{3FFFD}' })) }
     const { pending } = await read({ pending: { ...EMPTY.pending, changes: [unusable, change] } })
     assert.deepEqual(pending.changes, [change])
+  })
+
+  it('skips a certificate that has such a name, because older nodes drop a message that passes it on', async () => {
+    const certificates = ['x\u{3FFFD}', 'lagos'].map(createRenamingCertificate)
+    const { pending } = await read({ pending: { ...EMPTY.pending, certificates } })
+    assert.deepEqual(pending.certificates, certificates.slice(1))
   })
 
   it('skips join requests while the verification budget is used up', async () => {
