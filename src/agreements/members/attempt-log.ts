@@ -6,7 +6,9 @@ import {
   type NetworkChange,
   type VersionId,
   getChangeId,
+  getVersionChange,
   getVersionChangeId,
+  hasValidNames,
 } from '../../protocol/members/network-version.ts'
 import { type VersionChain, validateFounderVersion } from '../../protocol/members/version-chain.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
@@ -19,6 +21,8 @@ export class AttemptLog {
   readonly #agreement: NetworkAgreement
   /** The parent of the last version that was reported as starting too late. */
   #postponedParentId: VersionId | undefined
+  /** The parent of the last version that was reported for an unknown character in a name. */
+  #unknownNameParentId: VersionId | undefined
   #helpedChangeId: Hex | undefined
   #hasReportedFounder = false
 
@@ -31,6 +35,7 @@ export class AttemptLog {
   reportMessage(proposed: readonly ProposedVersion[], nowMs: number): void {
     this.#reportPostponedVersion(nowMs)
     this.#reportInvalidFirstVersion(proposed)
+    this.#reportUnknownName(proposed)
     this.#reportHelp()
   }
 
@@ -77,6 +82,23 @@ export class AttemptLog {
         { version: id },
       )
     }
+  }
+
+  /** Explains, once per position in the chain, why this node ignores a version that other members may be waiting for. */
+  #reportUnknownName(proposed: readonly ProposedVersion[]): void {
+    const { next } = this.#agreement
+    if (this.#unknownNameParentId === next.parentId) return
+    const isApproved = (offered: ProposedVersion): boolean =>
+      next.founder === undefined ? next.isApproved(offered) : offered.signatures.has(next.founder)
+    const ignored = proposed.find((offered) => !hasValidNames(getVersionChange(offered.version)) && isApproved(offered))
+    if (ignored?.version.parent !== next.parentId) return
+
+    this.#unknownNameParentId = next.parentId
+    this.#logger.warn(
+      "this node does not sign a network change, because a member's name contains a character that its Node.js does not " +
+        'know. Upgrade Node.js and restart the node',
+      { version: ignored.id },
+    )
   }
 
   #reportHelp(): void {

@@ -1,7 +1,7 @@
 import * as v from 'valibot'
 import { isAscending } from '../../lib/lists.ts'
 import { type Result, isErr } from '../../lib/result.ts'
-import { type Address, isAddress } from '../address.ts'
+import { type Address, isAddress, toChecksumAddress } from '../address.ts'
 import { type Hex, fromHex, isHash } from '../hex.ts'
 import { getJsonFields } from '../json-schemas.ts'
 import { MAX_PAIRS, MAX_SIGNATURES } from '../network.ts'
@@ -26,7 +26,7 @@ import {
   compareMembers,
   getVersionChange,
   getVersionId,
-  hasValidNames,
+  isMemberName,
   isSignedMemberName,
 } from './network-version.ts'
 import type { SignedVersion, VersionChain } from './version-chain.ts'
@@ -34,7 +34,6 @@ import type { SignedVersion, VersionChain } from './version-chain.ts'
 /** The largest number of members in a version, including former members. */
 export const MAX_MEMBERS = 1_024
 const SIGNATURE_HEX = /^0x[0-9a-f]{130}$/
-const INVALID_NAME_MESSAGE = "a member's name is too long, or contains characters that are not allowed"
 
 /** A signed network version in the form in which nodes send it, store it and serve it from the HTTP API. */
 export interface SignedVersionJson {
@@ -78,7 +77,10 @@ const MemberSchema = v.pipe(
   v.object(
     {
       signer: v.custom<Address>(isAddress, "a member's signer is not a lower-case address"),
-      name: v.custom<string>((name) => typeof name === 'string' && isSignedMemberName(name), INVALID_NAME_MESSAGE),
+      name: v.custom<string>(
+        (name) => typeof name === 'string' && isSignedMemberName(name),
+        "a member's name is too long, or contains characters that are not allowed",
+      ),
       fromRound: wholeNumber<Round>('fromRound'),
       toRound: wholeNumber<Round>('toRound'),
     },
@@ -153,7 +155,14 @@ export function parseNetworkChange(json: unknown): Result<NetworkChange> {
     maximum: MAX_SIGNATURES,
   })
   if (isErr(version)) return version
-  return hasValidNames(version) ? getVersionChange(version) : { error: INVALID_NAME_MESSAGE }
+
+  const unknown = version.members.find(({ name }) => !isMemberName(name))
+  if (unknown === undefined) return getVersionChange(version)
+  return {
+    error:
+      `the name of ${toChecksumAddress(unknown.signer)} contains a character that this node's Node.js does not know. ` +
+      'Upgrade Node.js and restart the node, or give that member another name',
+  }
 }
 
 /**

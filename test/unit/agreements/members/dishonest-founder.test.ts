@@ -42,6 +42,9 @@ describe("a founder's partner", () => {
   for (const [what, edits] of Object.entries({
     'an extra key': [withExtraKey(1_000_000)],
     'a start in six days': [{ firstRound: round(964) }],
+    'a name with an unknown character': [
+      { members: firstVersion([alice, bob, carol].map((signer) => [signer, 'x\u{3FFFD}'])).version.members },
+    ],
     'the highest number': [{ number: Number.MAX_SAFE_INTEGER }],
     "a start that is near only by another proposal's round length": [
       { firstRound: round(60_001) },

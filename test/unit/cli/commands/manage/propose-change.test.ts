@@ -13,8 +13,10 @@ import {
   formatMember,
   getChangeWarnings,
 } from '../../../../../src/agreements/members/network-descriptions.ts'
+import { isErr } from '../../../../../src/lib/result.ts'
 import { toChecksumAddress } from '../../../../../src/protocol/address.ts'
 import { getChangeId } from '../../../../../src/protocol/members/network-version.ts'
+import { parseNetworkChange } from '../../../../../src/protocol/members/version-json.ts'
 import { ADDRESSES, testMembership } from '../../../../helpers/agreements/members/test-membership.ts'
 
 const [lagos = assert.fail(), oslo = assert.fail(), , , kyoto = assert.fail(), stranger = assert.fail()] = ADDRESSES
@@ -44,6 +46,12 @@ describe('a membership change', () => {
       ['quito', 'kyoto'],
     )
     assert.match(notes.join(), new RegExp(`${toChecksumAddress(stranger)} has not asked`))
+  })
+
+  it('leaves it to the node to judge a character that this engine does not know', () => {
+    const { change } = addMembers(membership, [kyoto, 'x\u{3FFFD}'])
+    const parsed = parseNetworkChange(change)
+    assert.ok(isErr(parsed) && parsed.error.includes(toChecksumAddress(kyoto)))
   })
 
   it('requires enough members for the quorum, and a unique key and name for each', () => {
