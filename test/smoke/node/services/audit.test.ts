@@ -7,7 +7,7 @@ import { createMetrics } from '../../../../src/node/monitoring/metrics/metrics.t
 import { Shutdown } from '../../../../src/node/runtime/shutdown.ts'
 import { createAudit, createAuditPolicy } from '../../../../src/node/services/audit.ts'
 import { systemClock } from '../../../../src/lib/clock.ts'
-import type { RawRow } from '../../../../src/db/write/raw-row.ts'
+import { MAX_ROUND } from '../../../../src/protocol/days/day-record.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { createRowRules } from '../../../../src/protocol/row-validity.ts'
 import { parseReportedSigners } from '../../../../src/protocol/signer-set.ts'
@@ -48,10 +48,13 @@ it("the audit leaves an unlisted key's signature out of the node's copy of a row
   assert.deepEqual(new Set(attestation.signatures.keys()), new Set(listed))
 })
 
-it("the node's copy of a row vouches for that row unless one of its signatures has been revoked", () => {
-  const { attestation } = priceRow({}, [alice, bob, carol])
-  const { network, observedAt, round } = attestation.statement
-  const row = { table: 'prices', place: '(0,1)', id: attestation.id, network, observedMs: `${observedAt}` } as RawRow
+it("the node's copy of a row vouches for that row unless one of its signatures has been revoked", async (t) => {
+  const table = openPriceTable(await createTestDatabase(t))
+  const stored = priceRow({}, [alice, bob, carol])
+  const { attestation } = stored
+  const { round } = attestation.statement
+  await table.write([stored])
+  const [row = assert.fail()] = await table.readRawRows({ from: round, before: MAX_ROUND }, [])
   const findSigners = (aliceEntry: string) => {
     const signers = parseReportedSigners([aliceEntry, bob.address, carol.address])
     const rowRules = createRowRules(createFixedSettings({ ...createSettings([]), signers }))
