@@ -12,6 +12,7 @@ import { INTERVAL_MS, alice, bob, round } from '../../../helpers/protocol/statem
 interface Report {
   readonly settledBefore: number
   readonly overdueBefore?: number
+  readonly abstainsBefore?: number
   readonly isPassive?: boolean
 }
 
@@ -21,9 +22,11 @@ async function startNode(database: TestDatabase, { key = alice, network = 'test-
   const table = openPriceTable(database, { network, intervalMs, quietPeriod })
   const { server } = await table.readContents({ from: round(0), before: round(0) })
 
-  async function report({ settledBefore, overdueBefore = 0, isPassive = false }: Report): Promise<number | undefined> {
+  async function report(fields: Report): Promise<number | undefined> {
+    const { settledBefore, overdueBefore = 0, abstainsBefore, isPassive = false } = fields
     const rounds = { from: round(0), settledBefore: round(settledBefore), overdueBefore: round(overdueBefore) }
-    return (await table.reportFinality({ server, ...rounds }, { isPassive }))?.firstOpenRound
+    const abstention = abstainsBefore === undefined ? {} : { abstainsBefore: round(abstainsBefore) }
+    return (await table.reportFinality({ server, ...rounds, ...abstention }, { isPassive }))?.firstOpenRound
   }
   return { table, report }
 }
@@ -127,5 +130,16 @@ describe('a running node', () => {
     const { report } = await startNode(database, { key: alice })
     await database.query("INSERT INTO signer_quiet_periods VALUES ('test-network', $1, 1, 'epoch')", [bob.address])
     assert.equal(await report({ settledBefore: 20, overdueBefore: 10 }), 10)
+  })
+
+  it("doesn't abstain in favor of a report without a time, whose node may have stopped long ago", async (t) => {
+    const database = await createTestDatabase(t)
+    const { report } = await startNode(database, { key: alice })
+    const bobNode = await startNode(database, { key: bob })
+    await bobNode.report({ settledBefore: 20 })
+    assert.equal(await report({ settledBefore: 0, abstainsBefore: 10 }), 10)
+
+    await database.query('UPDATE signer_quiet_periods SET reported_time = NULL WHERE signer = $1', [bob.address])
+    assert.equal(await report({ settledBefore: 0, abstainsBefore: 20 }), 10)
   })
 })

@@ -273,7 +273,39 @@ describe('after the quorum was raised', () => {
   })
 })
 
+describe('with a quorum of all four signers', () => {
+  it('three of them sign no day', async (t) => {
+    const { network, countRecords } = await openNetwork(t, FOUR, 4)
+    await network.runRound()
+    await network.stop(dave)
+    await network.fastForwardDays(1)
+    await network.runRound()
+    assert.equal(await countRecords(), 0)
+  })
+
+  it('a node with a new disk accepts a day that three have signed under an earlier quorum', async (t) => {
+    const { network, start } = await openNetwork(t, FOUR, 3)
+    await network.stop(dave)
+    await network.runRound()
+    await network.fastForwardDays(1)
+    await network.runRound()
+    await network.loseDisk(dave)
+    await start([dave], { GP_MINIMUMSIGNERCOUNT: '4' })
+    await network.runMinutes()
+    assert.equal(network.getNode(dave).days.getSignedDays().length, 1)
+  })
+})
+
 describe('a planted row', () => {
+  it("is invalid in a signed day if that day's record doesn't list it", async (t) => {
+    const { network, firstRound, plant, countRecords } = await openNetwork(t, [alice], 1)
+    await network.fastForwardDays(1)
+    await network.runRound()
+    await network.runMinutes()
+    await plant(firstRound, [bob])
+    assert.deepEqual([await countRecords(), (await network.getNode(alice).audit()).length], [1, 1])
+  })
+
   it('neither holds a day nor is signed into it, if it is forged or its keys or pair are invented', async (t) => {
     const { network, start, firstRound, plant, getHold, countRecords } = await openNetwork(t, FOUR, 3)
     await network.fastForwardDays(1)
