@@ -21,7 +21,8 @@ export const MAX_HOSTS = 256
 export const DNS_ADVICE = "check this machine's name servers (/etc/resolv.conf)"
 
 /**
- * Whether a lookup has failed because the name servers reported an error or didn't respond. The name itself may still exist.
+ * Whether a lookup has failed because the name servers reported an error or didn't respond. The name itself may still
+ * exist.
  *
  * @param code - the error code from Node.js
  */
@@ -38,8 +39,9 @@ interface Answer {
 /**
  * Looks up host names with the operating system's resolver, and keeps a slow resolver from using up the time limit of every connection.
  *
- * This is not a cache: each connection starts a lookup, or joins a running one. The connection uses the previous answer only if that
- * lookup is slow, or if the name servers fail. So a slow resolver fails at most the first attempt, and no time limit has to be extended.
+ * This is not a cache: each connection starts a lookup, or joins a running one. The connection uses the previous answer
+ * only if that lookup is slow, or if the name servers fail. So a slow resolver fails at most the first attempt, and no
+ * time limit has to be extended.
  */
 export class HostLookups {
   readonly #clock: Clock
@@ -56,7 +58,10 @@ export class HostLookups {
     this.#clock = clock
   }
 
-  /** A long-running process calls this, so that it warns when it relies on previous answers because the name servers fail. */
+  /**
+   * A long-running process calls this, so that it warns when it relies on previous answers because the name servers
+   * fail.
+   */
   logTo(logger: Logger): void {
     this.#logger = logger
   }
@@ -148,5 +153,7 @@ export class HostLookups {
   }
 }
 
-/** All connections of a process share their lookups, as they share the resolver. The bundle of `push` has its own copy. */
+/**
+ * All connections of a process share their lookups, as they share the resolver. The bundle of `push` has its own copy.
+ */
 export const hostLookups = new HostLookups(systemClock)

@@ -17,12 +17,16 @@ const SUMMARY_SHEETS = compileTerms(
 )
 
 /** The names of sheets that list prices or stocks. Their rows have a date and a number, as payments do. */
-const REFERENCE_SHEETS = compileTerms(`price, prices, rates, quotes, holding, holdings, portfolio, positions, inventory,
-  kurs, kurse, preise, bestande, cours, precios`)
-/** The other words that such a name may have. With any further word, as in "Acme Holdings", it is an ordinary name. */
+const REFERENCE_SHEETS =
+  compileTerms(`price, prices, rate, rates, quotes, holding, holdings, portfolio, positions, inventory,
+  kurs, *kurse, preise, preisliste, bestande, cours, precios`)
+/**
+ * The other words that such a name may have, unless it says "prices" or "rates". With any further word, as in "Acme
+ * Holdings", it is an ordinary name.
+ */
 const REFERENCE_QUALIFIERS =
   compileTerms(`my, our, and, daily, monthly, year, end, current, closing, historic*, history,
-  market, exchange, fx, spot, crypto, coin, token, list, data, table, q, fy`)
+  market, exchange, fx, spot, crypto, coin, token, list, data, table, q, fy, wallet, at, of`)
 
 interface SheetOptions {
   readonly answers?: Answers | undefined
@@ -48,7 +52,7 @@ export function chooseGrids(name: string, file: Spreadsheet, { answers, mappingF
   const visible = nonEmpty.filter((grid) => !isSkipped(grid, mappingFile) && (grid.isHidden !== true || isMapped(grid)))
   if (visible.length === 0 && nonEmpty.some((grid) => isSkipped(grid, mappingFile))) {
     throw new SpreadsheetError(
-      `${name}: the saved mapping skips its sheets. Remove them from "skipSheets" in the mapping file`,
+      `${name}: the saved mapping skips all sheets of this workbook. Remove them from "skipSheets" in the mapping file`,
     )
   }
   const withoutSummaries = visible.filter((grid) => isMapped(grid) || !isSummary(grid))
@@ -64,7 +68,8 @@ function isSummary({ sheet }: Grid): boolean {
 }
 
 function isReferenceSheet({ sheet }: Grid): boolean {
-  const words = normalizeText(sheet).match(/\p{L}+/gu) ?? []
+  const words: readonly string[] = normalizeText(sheet).match(/\p{L}+/gu) ?? []
+  if (words.includes('prices') || words.includes('rates')) return true
   const otherWords = words.filter((word) => !REFERENCE_SHEETS.test(word))
   const hasReferenceWord = otherWords.length < words.length
   return hasReferenceWord && otherWords.every(isQualifier)

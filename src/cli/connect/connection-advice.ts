@@ -26,7 +26,10 @@ export function getConnectionAdvice(error: unknown, url: URL): string {
   )
 }
 
-/** Whether a request has timed out while it waited for DNS. If the lookup ended earlier, the node has had time to respond. */
+/**
+ * Whether a request has timed out while it waited for DNS. If the lookup ended earlier, the node has had time to
+ * respond.
+ */
 export function isLookupTimeout(error: unknown, { hostname }: URL): boolean {
   return getErrorCode(error) === 'ECONNABORTED' && hostLookups.hasDelayed(hostname, SLOW_LOOKUP_MS)
 }

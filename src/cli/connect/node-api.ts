@@ -101,7 +101,10 @@ export class NodeApi {
   }
 }
 
-/** If the first name server is down, the lookup alone exceeds the timeout. A second attempt joins that lookup, and gets more time. */
+/**
+ * If the first name server is down, the lookup alone exceeds the timeout. A second attempt joins that lookup, and gets
+ * more time.
+ */
 async function sendHealthRequest(url: URL, signal: AbortSignal | undefined): Promise<NodeResponse> {
   try {
     return await sendNodeRequest(url, { signal, timeoutMs: HEALTH_TIMEOUT_MS })

@@ -7,8 +7,9 @@ import { MAX_REDIRECTS, REDIRECT_STATUSES, createRedirectLimitError, resolveRedi
 const REPEAT_STATUSES = new Set([307, 308])
 
 /**
- * Sends the commands' requests to RPC endpoints. The real `fetch` accepts no `lookup` function, so with it, an endpoint whose name
- * gets no answer from DNS would hold up all others. As with `fetch`, a redirect to another origin doesn't get the password.
+ * Sends the commands' requests to RPC endpoints. The real `fetch` accepts no `lookup` function, so with it, an endpoint
+ * whose name gets no answer from DNS would hold up all others. As with `fetch`, a redirect to another origin doesn't
+ * get the password.
  */
 export async function fetchWithRedirects(url: string, options: FetchOptions): Promise<FetchResponse> {
   // A proxy looks up the names itself. Only `fetch` tunnels plain HTTP, and falls back to HTTP_PROXY for HTTPS.

@@ -20,8 +20,9 @@ const UNAUTHORIZED = 401
 const MISDIRECTED_REQUEST = 421
 
 /**
- * The global agents give up on a connection after five seconds, which is how long a lookup takes if a name server is down. They
- * also start a lookup for each request, so a name that gets no answer would hold up the lookups of all other names.
+ * The global agents give up on a connection after five seconds, which is how long a lookup takes if a name server is
+ * down. They also start a lookup for each request, so a name that gets no answer would hold up the lookups of all other
+ * names.
  */
 const AGENT_OPTIONS = { keepAlive: true, timeout: 15_000, lookup: hostLookups.lookup }
 const httpAgent = new HttpAgent(AGENT_OPTIONS)
@@ -81,7 +82,10 @@ export async function sendNodeRequest(url: URL, options: RequestOptions): Promis
   throw createRedirectLimitError()
 }
 
-/** Explains an error status that is caused by the URL's host name or credentials. Returns undefined for any other status. */
+/**
+ * Explains an error status that is caused by the URL's host name or credentials. Returns undefined for any other
+ * status.
+ */
 export function getStatusAdvice(status: number): string | undefined {
   if (status === MISDIRECTED_REQUEST) return "check the host name in the URL, or add it to the node's GP_HTTPHOSTS"
   if (status !== UNAUTHORIZED) return undefined

@@ -239,12 +239,16 @@ export function isMemberName(text: string): boolean {
   return text === text.trim() && text.length <= MAX_NAME_LENGTH && !/[\p{C}\p{Zl}\p{Zp}]/u.test(text)
 }
 
-/** Code points that this JavaScript engine doesn't know, and that a later version of Unicode may make visible characters. */
+/**
+ * Code points that this JavaScript engine doesn't know, and that a later version of Unicode may make visible
+ * characters.
+ */
 const FUTURE_CHARACTERS = /(?![\p{Default_Ignorable_Code_Point}\p{Noncharacter_Code_Point}])\p{Unassigned}/gu
 
 /**
- * Whether a name is valid in a version that others have signed. Their engines may know characters that this one doesn't,
- * such as a new emoji. Before signing a name, use {@link isMemberName}, because older nodes accept nothing else.
+ * Whether a name is valid in a version that others have signed. Their engines may know characters that this one
+ * doesn't, such as a new emoji. Before signing a name, use {@link isMemberName}, because older nodes accept nothing
+ * else.
  */
 export function isSignedMemberName(text: string): boolean {
   return isMemberName(text.replace(FUTURE_CHARACTERS, (character) => '?'.repeat(character.length)))

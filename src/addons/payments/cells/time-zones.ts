@@ -140,25 +140,6 @@ export function findZoneInText(text: string): WrittenZone | undefined {
   return findZoneByCity(city)
 }
 
-/** West of Greenwich, Binance writes `UTC--6`. Browsers replace the colon, which Windows doesn't allow in a name. */
-const OFFSET_IN_FILE_NAME = /(?:UTC|GMT) ?(?<sign>\+|--?)(?<hours>\d\d?)(?:[:_.-]?(?<minutes>00|30|45)|(?<half>\.5))?/
-const OFFSET_IN_PARENTHESES = new RegExp(`\\(${OFFSET_IN_FILE_NAME.source}\\)`, 'i')
-/** In `sales-UTC-11`, 11 may be the month, so the word must not follow a hyphen. */
-const OFFSET_AS_WORD = new RegExp(`(?<=^|[ _]|-(?=...\\+))${OFFSET_IN_FILE_NAME.source}(?=[ _.]|$)|\\(UTC\\)`)
-const DIGITS_IN_DATE = 8
-
-/** Finds the offset in a file name such as `history(UTC+7).csv`, and returns it in the form `+07:00`, or as `UTC`. */
-export function findZoneInFileName(name: string): string | undefined {
-  const asWord = OFFSET_AS_WORD.exec(name)
-  // After a date and a time, a zone only says when the file was created, unless it is in Binance's notation.
-  const followsTime = name.slice(0, asWord?.index).replace(/\D/g, '').length > DIGITS_IN_DATE
-  const match = OFFSET_IN_PARENTHESES.exec(name) ?? (followsTime ? null : asWord)
-  if (match === null) return undefined
-
-  const { sign = '+', hours = '0', minutes = '00', half } = match.groups ?? {}
-  return parsePaymentTimeZone(`UTC${sign[0]}${hours}:${half === undefined ? minutes : '30'}`)
-}
-
 /** Caches {@link getStableOffsetMs} by time zone and day, because `Intl` is too slow to call for each payment. */
 const stableOffsets = new Map<string, number | undefined>()
 

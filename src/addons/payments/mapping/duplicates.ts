@@ -106,10 +106,16 @@ function findDoubtfulSkips(sheet: PaymentSheet, repeats: ReadonlyMap<number, Ori
   for (const payment of sheet.payments) {
     const original = repeats.get(payment.row)
     if (original === undefined || payment.hasTime) continue
-    const hasId = findIdColumns(sheet).some((column) => /\d/.test(readCell(sheet, payment.row, column)))
+    const hasId = findIdColumns(sheet).some((column) => isId(readCell(sheet, payment.row, column)))
     if (!hasId) doubts.set(payment, original.sheet.name)
   }
   return doubts
+}
+
+/** A reference such as `Salary 11/2026` or `2026-11` can be the same for several payments. */
+function isId(text: string): boolean {
+  const isMonth = /^(?:\d{4}\W\d\d|\d\d?\W\d{4})$/.test(text)
+  return /\d/.test(text) && !text.includes(' ') && !isMonth
 }
 
 function addMessages({ sheet, similarRows, doubtfulSkips }: SheetWithoutRepeats, possible: Doubts): PaymentSheet {

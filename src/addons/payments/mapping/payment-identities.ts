@@ -8,6 +8,8 @@ import { getHeaderKey } from './mapping-file.ts'
 import { findIdColumns, readCell } from './row-identity.ts'
 
 const TRANSACTION_HASH = /^(?:0x)?[\da-f]{64}$/i
+/** Labels have no `0x`. */
+const ADDRESS = /^[\da-f]{40}$|^bc1\w{20,}$/
 
 type PaymentsByIdentity = ReadonlyMap<string, readonly Payment[]>
 
@@ -39,6 +41,12 @@ export class PaymentIdentities {
 
   get hasHashes(): boolean {
     return this.#hashColumn !== undefined
+  }
+
+  /** Whether the payments have hashes or addresses, as a wallet's do. */
+  get areOnChain(): boolean {
+    const firstLabels = this.#readLabels(this.#payments[0] as Payment, this.#columns)
+    return this.hasHashes || firstLabels.some((label) => ADDRESS.test(label))
   }
 
   /** All of the payments' ids and names. */

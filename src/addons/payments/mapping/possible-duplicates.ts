@@ -104,7 +104,7 @@ const getIdentities = memoize(({ owner, payments }: Group) => new PaymentIdentit
 /** Two shops with one fixed price often sell on the same days, but they share no order number or customer. */
 function areSeparateShops(...groups: readonly [Group, Group]): boolean {
   const looksLikeShop = (group: Group): boolean =>
-    group.payments.length > 1 && !getIdentities(group).hasHashes && !group.payments.some(({ hasTime }) => hasTime)
+    group.payments.length > 1 && !group.payments.some(({ hasTime }) => hasTime) && !getIdentities(group).areOnChain
   if (!groups.every(looksLikeShop)) return false
   const [labels, otherLabels] = [getIdentities(groups[0]).labels, getIdentities(groups[1]).labels]
   return labels.size > 0 && otherLabels.size > 0 && ![...labels].some((label) => otherLabels.has(label))

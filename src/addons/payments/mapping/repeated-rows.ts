@@ -1,5 +1,6 @@
 import { getOrInsert } from '../../../lib/memoize.ts'
 import { formatRowCells } from '../files/columns.ts'
+import { isZoneFromFileName } from '../propose/time-columns.ts'
 import type { Payment, PaymentSheet } from './apply-mapping.ts'
 import { type TransactionReader, createTransactionReader, readCell } from './row-identity.ts'
 import { isUserOverride } from './row-overrides.ts'
@@ -12,17 +13,21 @@ export interface Original {
 
 export interface KeyedPayment {
   readonly payment: Payment
-  /** Equal for identical rows. */
+  /** Equal for identical rows with the same time. */
   readonly rowKey: string
+  /** Equal for identical rows, even if only one file's name states a time zone. Undefined if the sheet states one. */
+  readonly zonelessKey: string | undefined
 }
 
-/** Identical rows have the same key, even if their sheets are read in different time zones. */
 export function listKeyedPayments(sheet: PaymentSheet): readonly KeyedPayment[] {
-  const rowsWithSetTime = new Set(sheet.mapping.rows.filter(({ time }) => time !== undefined).map(({ row }) => row - 1))
+  const { fileTimeZone, rows: overrides } = sheet.mapping
+  const statesZone = fileTimeZone !== undefined && !isZoneFromFileName(sheet)
+  const rowsWithSetTime = new Set(overrides.filter(({ time }) => time !== undefined).map(({ row }) => row - 1))
   return sheet.payments.map((payment) => {
     const { row, amount, timeMs, hasTime } = payment
+    const content = `${amount} ${joinCells(sheet, row)}`
     const isTimeInCells = hasTime && readCell(sheet, row, sheet.time) !== '' && !rowsWithSetTime.has(row)
-    return { payment, rowKey: `${isTimeInCells ? '' : timeMs} ${amount} ${joinCells(sheet, row)}` }
+    return { payment, rowKey: `${timeMs} ${content}`, zonelessKey: isTimeInCells && !statesZone ? content : undefined }
   })
 }
 
@@ -45,6 +50,7 @@ export class RepeatFinder {
   readonly #originalsByKey = new Map<string, Original[]>()
   /** The rows of known exports that were refused or overridden, by their transaction and amounts. */
   readonly #overriddenByKey = new Map<string, Original[]>()
+  /** Until the user has overridden a row, no original has an entry key, so computing those keys would be wasted. */
   #hasCorrections = false
 
   /**
@@ -69,9 +75,9 @@ export class RepeatFinder {
     const takeOriginal = createOriginalTaker(this.#originalsByKey)
     const repeats = new Map<number, Original>()
     const additions: { readonly row: number; readonly keys: readonly string[] }[] = []
-    for (const { payment, rowKey } of payments) {
+    for (const { payment, rowKey, zonelessKey } of payments) {
       const { row, amount, timeMs } = payment
-      const keys = [rowKey]
+      const keys = zonelessKey === undefined ? [rowKey] : [rowKey, zonelessKey]
       // Some programs have added fractions of a second to their exports.
       const second = Math.floor(timeMs / 1_000)
       if (transactions !== undefined) keys.push(`${second} ${amount}\n${transactions.readKey(row)}`)

@@ -10,7 +10,7 @@ const INCOME_HEADERS =
   compileTerms(`reward*, interest, tip, tips, bonus*, proceeds, income, earn*, mev, rebate*, royalt*, donation*,
   *zins*, trinkgeld*, *ertrag*`)
 /** The headers of numbers that are not amounts, even if they mention an asset or a kind of income. */
-const NON_AMOUNT_HEADERS = compileTerms('id, index, number, count, *hash*, *address*, *decimal*, apr, apy')
+const NON_AMOUNT_HEADERS = compileTerms('id, index, number, count, *hash*, *address*, *decimal*, apr, apy, rate')
 const FIAT_HEADERS = compileTerms('*fiat*, native, net worth, countervalue, counter value, cost basis')
 
 /**
@@ -52,11 +52,12 @@ function hasAnyAmount({ cells }: Column): boolean {
 
 function hasUnvaluedAmounts(column: Column, base: string): boolean {
   const { name, normalizedName } = column
-  if ([HEADERS.price, HEADERS.balance, NON_AMOUNT_HEADERS].some((terms) => terms.test(normalizedName))) return false
+  if (NON_AMOUNT_HEADERS.test(normalizedName)) return false
   const withDigits = { cells: column.cells.filter(({ cell }) => isNonZero(cell)) }
   if (INCOME_HEADERS.test(normalizedName))
     return mostCellsMatch(withDigits, (cell) => parseAnyDecimal(cell) !== undefined)
 
+  if (HEADERS.price.test(normalizedName) || HEADERS.balance.test(normalizedName)) return false
   // Any other column in another currency is the value of the payments.
   if (findOtherCurrency(name, base) !== undefined || FIAT_HEADERS.test(normalizedName)) return false
   const isNamedAsAmount = mentionsAsset(name, base) || HEADERS.amount.test(normalizedName)

@@ -64,6 +64,7 @@ export function distributeAnswers(sheets: readonly SheetWithPreset[], answers: A
   // A list of types can be passed to every sheet, but `--sent all` and `--sent none` must not change a sheet whose direction was
   // never in doubt.
   distribute('sent', sent, (sheet, list) => !['all', 'none'].includes(list) || asksFor(sheet, 'sent'))
+  // Unlike `all`, `none` changes no amount, so it can also answer the questions about such names.
   if (sent === 'none') {
     const undecided = sheets.filter((sheet) => listQuestions(sheet, 'sent').length > 0)
     for (const sheet of undecided) answersBySheet.set(sheet, { ...answersBySheet.get(sheet), sent })

@@ -1,13 +1,22 @@
 import { hasTimeOfDay, isDate, parseCellTime, parseTimeOfDay } from '../cells/dates.ts'
-import { findZoneInFileName, findZoneInText, parseZone } from '../cells/time-zones.ts'
+import { findZoneInFileName } from '../cells/file-name-zone.ts'
+import { findZoneInText, parseZone } from '../cells/time-zones.ts'
 import { HEADERS, normalizeText } from '../cells/vocabulary.ts'
-import { type Column, findColumns, getColumnId, mostCellsMatch, requireColumn, splitList } from '../files/columns.ts'
+import {
+  type Column,
+  type Sheet,
+  findColumns,
+  getColumnId,
+  mostCellsMatch,
+  requireColumn,
+  splitList,
+} from '../files/columns.ts'
 import { type Cell, SpreadsheetError, describeCell, formatCell } from '../files/grid.ts'
 import { MAX_TITLE_ROWS } from '../files/limits.ts'
 import { findKnownExport } from '../known-exports/known-exports.ts'
+import type { PaymentSheet } from '../mapping/apply-mapping.ts'
 import type { Mapping } from '../mapping/mapping.ts'
 import type { MappingDraft } from '../mapping/questions.ts'
-import { resolveTimeColumns } from '../mapping/read-times.ts'
 import { chooseColumn, removeDuplicateColumns } from './choose-column.ts'
 
 type TimeSettings = Pick<Mapping, 'time' | 'clock' | 'zoneColumn' | 'fileTimeZone'>
@@ -29,11 +38,13 @@ export function proposeTimeColumns(draft: MappingDraft, preset: Mapping | undefi
   // The preset's other time settings only apply if the user hasn't chosen a different time column.
   const isPresetColumn = preset !== undefined && requireColumn(columns, preset.time) === timeColumn
   if (isPresetColumn && draft.origin === 'mapping file') {
+    const statedZone = preset.fileTimeZone ?? findHeaderZone(timeColumn)
+    const isZoneOpen = statedZone === undefined && preset.zoneColumn === undefined
     return {
       time: preset.time,
       clock: preset.clock,
       zoneColumn: preset.zoneColumn,
-      fileTimeZone: chooseZoneWithMapping(draft, preset) ?? findHeaderZone(timeColumn),
+      fileTimeZone: isZoneOpen ? takeZoneFromName(draft, answers.timezone ?? preset.timeZone) : statedZone,
     }
   }
 
@@ -51,34 +62,26 @@ export function proposeTimeColumns(draft: MappingDraft, preset: Mapping | undefi
   }
 }
 
-/** Returns the zone in the file's name, and adds a caution if that overrides another one. */
+/** Returns the zone in the file's name if that is certain. If it differs from the user's zone, it adds a caution. */
 function takeZoneFromName({ fileName, cautions }: MappingDraft, userZone: string | undefined): string | undefined {
-  const zone = findZoneInFileName(fileName)
+  const { zone, isCertain = false } = findZoneInFileName(fileName) ?? {}
   if (zone !== undefined && userZone !== undefined && zone !== userZone) {
+    const label = zone === 'UTC' ? zone : `UTC${zone}`
     cautions.push(
-      `the times were read in the zone of the file's name, not in ${userZone}. To change that, rename the file`,
+      isCertain
+        ? `${label} in the file's name overrides ${userZone}. To change that, rename the file`
+        : `the file's name mentions ${label}, but times without a zone were read in ${userZone} (see --timezone)`,
     )
   }
-  return zone
+  return isCertain ? zone : undefined
 }
 
-/**
- * A saved zone may have come from the name of another file, in which case it yields to this file's name and to the
- * user.
- */
-function chooseZoneWithMapping(draft: MappingDraft, mapping: Mapping): string | undefined {
-  const { fileTimeZone: savedZone, timeZone, file = '' } = mapping
-  if (statesZone(draft, mapping)) return savedZone
-  const { timezone: userZone } = draft.answers
-  const isOverridden = userZone !== undefined && savedZone === findZoneInFileName(file)
-  return takeZoneFromName(draft, userZone ?? timeZone) ?? (isOverridden ? undefined : savedZone)
-}
-
-/** Whether a sheet's content or layout determines its time zone. That takes precedence over the name of its file. */
-function statesZone(draft: MappingDraft, mapping: Mapping): boolean {
-  const { time, clock, zone } = resolveTimeColumns(draft, mapping)
-  if (zone !== undefined || findKnownExport(draft.grid)?.known.isUtc === true) return true
-  return (findHeaderZone(time) ?? findHeaderZone(clock) ?? findTitleZone(draft)) !== undefined
+/** Whether only the name of a sheet's file states its time zone. That zone doesn't apply to other files. */
+export function isZoneFromFileName(sheet: PaymentSheet): boolean {
+  const { time, clock, grid, fileName, mapping } = sheet
+  if (mapping.fileTimeZone !== findZoneInFileName(fileName)?.zone) return false
+  if (findKnownExport(grid)?.known.isUtc === true) return false
+  return (findHeaderZone(time) ?? findHeaderZone(clock) ?? findTitleZone(sheet)) === undefined
 }
 
 export function findHeaderZone(column: Column | undefined): string | undefined {
@@ -88,7 +91,7 @@ export function findHeaderZone(column: Column | undefined): string | undefined {
 }
 
 /** Finds a time zone in the rows above the header, as in "All times are in UTC". */
-function findTitleZone({ grid, headerRow }: MappingDraft): string | undefined {
+function findTitleZone({ grid, headerRow }: Sheet): string | undefined {
   const titles = grid.rows.slice(0, Math.max(0, headerRow)).flat().map(formatCell)
   for (const title of titles) {
     // A title with a year or a time states when the file was created, not which time zone its rows are in.

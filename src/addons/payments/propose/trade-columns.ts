@@ -24,7 +24,9 @@ const PRODUCT_HEADERS = compileTerms('market*, instrument*, =product, =name, =it
 const CATEGORY_HEADERS = compileTerms('type, class, id, standard, category, address, exchange, fiat')
 const TOTAL_HEADERS = compileTerms('*total*, cost*, *value*, proceeds, *summe, *wert, gesamt*')
 /** Words in such columns that are not the name of a coin. */
-const CATEGORIES = compileTerms('spot, margin, future*, otc, crypto*, native, erc*, coin, token, currency')
+const CATEGORIES = compileTerms('=spot, =margin, =future*, =otc, =crypto*, =native, =erc20, =coin, =token')
+const COIN_NAME = /^\$?(?=.*\p{L})[\p{L}\d. ()-]+$/u
+const TICKER = /^[A-Z]{2,10}$/
 
 /** Allows for rounding and fees when a total is compared with a quantity times its price. */
 const TOTAL_TOLERANCE = 0.02
@@ -49,7 +51,14 @@ export function findTradedCoin(amount: Column, asset: Column, sheet: Sheet): Tra
   const isNearPrice = asset.index > amount.index || pricesAndTotals.some((other) => areAdjacent(other, asset))
   const mayBelongToPrice = isNearPrice && !areAdjacent(asset, amount)
 
-  for (const column of columns.filter((other) => other !== asset && mayNameCoins(other, columns))) {
+  const otherColumns = columns.filter((column) => column !== asset && column !== amount)
+  // Under any other header, only the column directly before the amounts may name their coin.
+  const candidates = otherColumns.filter(
+    (column) =>
+      !describesOtherProperty(column, columns) && (hasAssetHeader(column) || column.index === amount.index - 1),
+  )
+
+  for (const column of candidates) {
     const outranksAsset = isLikelierCoinColumn(column, asset)
     const example = column.cells.find(({ row, cell }) => {
       const text = formatCell(cell)
@@ -60,8 +69,12 @@ export function findTradedCoin(amount: Column, asset: Column, sheet: Sheet): Tra
 
       const numbers = readTradeNumbers(cells, amount, numeric, base)
       if (!mayBeQuantity(numbers)) return false
+      if (explainsTotal(numbers)) return true
       // A pair also appears in the rows of a ledger that record its quote currency, so it takes more evidence.
-      return !isPair || assetRank === 'quote' || mayBelongToPrice || explainsTotal(numbers)
+      if (isPair) return assetRank === 'quote' || mayBelongToPrice
+      if (!PRODUCT_HEADERS.test(column.normalizedName)) return hasAssetHeader(column)
+      // A name in capitals may also be a customer or an article.
+      return TICKER.test(text) && numbers.prices.length > 0 && numbers.totals.length === 0
     })
     if (example !== undefined) return { ...example, column }
   }
@@ -69,6 +82,7 @@ export function findTradedCoin(amount: Column, asset: Column, sheet: Sheet): Tra
 }
 
 function isPriceOrTotal({ normalizedName }: Column): boolean {
+  if (HEADERS.balance.test(normalizedName)) return false
   return HEADERS.price.test(normalizedName) || TOTAL_HEADERS.test(normalizedName)
 }
 
@@ -76,11 +90,13 @@ function isNumeric(column: Column): boolean {
   return hasAmounts(column) && mostCellsMatch(column, (cell) => parseAnyDecimal(cell) !== undefined)
 }
 
-function mayNameCoins(column: Column, columns: readonly Column[]): boolean {
-  const { normalizedName } = column
-  const hasAssetHeader = [HEADERS.asset, COIN_HEADERS, PRODUCT_HEADERS].some((terms) => terms.test(normalizedName))
-  const isOtherProperty = CATEGORY_HEADERS.test(normalizedName) || HEADERS.account.test(normalizedName)
-  return hasAssetHeader && !isOtherProperty && !isFeeColumn(column, columns)
+function hasAssetHeader({ normalizedName }: Column): boolean {
+  return [HEADERS.asset, COIN_HEADERS, PRODUCT_HEADERS].some((terms) => terms.test(normalizedName))
+}
+
+function describesOtherProperty(column: Column, columns: readonly Column[]): boolean {
+  const otherHeaders = [CATEGORY_HEADERS, HEADERS.account, HEADERS.type, HEADERS.status, HEADERS.time]
+  return otherHeaders.some((terms) => terms.test(column.normalizedName)) || isFeeColumn(column, columns)
 }
 
 /** From the least to the most likely to be the header of what is traded. */
@@ -102,9 +118,7 @@ function isLikelierCoinColumn(column: Column, other: Column): boolean {
 }
 
 function isOtherCoin(text: string, column: Column, base: string): boolean {
-  const isProduct = PRODUCT_HEADERS.test(column.normalizedName)
-  const pattern = isProduct ? /^[A-Z][A-Z\d]{1,9}$/ : /^(?=.*\p{L})[\p{L}\d. ()]+$/u
-  if (!pattern.test(text) || CATEGORIES.test(text.toLowerCase())) return false
+  if (!COIN_NAME.test(text) || CATEGORIES.test(text.toLowerCase())) return false
   // Some tickers, such as MNT, are also the codes of national currencies.
   const isFiat = rankHeader(column) !== 'coin' && isFiatCurrency(text.toUpperCase())
   return !isFiat && matchAsset(text, base) === 'other'
@@ -141,15 +155,17 @@ function readTradeNumbers(
  * dollars.
  */
 function mayBeQuantity({ amount, prices, totals, others }: TradeNumbers): boolean {
-  const unitPrices = [...prices, ...totals.map((total) => total / amount)]
-  if (!unitPrices.some((price) => price < MAX_COIN_PRICE)) return false
+  // A total that is close to the amount is the same payment, with or without its fee.
+  const otherTotals = totals.filter((total) => !isClose(total, amount))
+  const unitPrices = [...prices, ...otherTotals.map((total) => total / amount)]
+  if (!unitPrices.some((price) => price > 0 && price < MAX_COIN_PRICE)) return false
   // A row without a quantity may be for a single item.
   const isTotal = prices.some((price) => [1, ...others].some((quantity) => isClose(quantity * price, amount)))
   return !isTotal
 }
 
 function explainsTotal({ amount, prices, totals }: TradeNumbers): boolean {
-  return prices.some((price) => totals.some((total) => isClose(amount * price, total)))
+  return prices.some((price) => price !== 1 && totals.some((total) => isClose(amount * price, total)))
 }
 
 function isClose(a: number, b: number): boolean {

@@ -161,8 +161,8 @@ describe('--row May:2', () => {
 })
 
 describe('the names of sheets and files', () => {
-  it('cause a question if they qualify prices or holdings by a period', async () => {
-    for (const name of ['Prices Nov', 'Holdings Q4']) {
+  it('cause a question if they qualify prices or holdings by a period or a source', async () => {
+    for (const name of ['Prices Nov', 'Holdings Q4', 'Kraken prices']) {
       const [question] = await readQuestions(await createWorkbook({ Sales: 1, [name]: 2 }))
       assert.equal(question?.option, 'sheet')
     }

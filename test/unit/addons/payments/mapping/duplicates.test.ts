@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { sumDecimals } from '../../../../../src/addons/payments/cells/money.ts'
 import type { Answers } from '../../../../../src/addons/payments/mapping/questions.ts'
+import { readPaymentFiles } from '../../../../../src/addons/payments/read-files.ts'
 import { readTables } from '../../../../helpers/addons/payments/payment-tables.ts'
 
 const ETHERSCAN =
@@ -103,9 +104,9 @@ describe('a row that is identical to one in an earlier table', () => {
   const salary = 'Date,ETH\n2026-11-01,2'
   check({
     'is skipped': [[twice, twice], '1'],
-    'is skipped if only one of the tables states its time zone': [
-      ['Time,ETH\n2026-11-01 14:05,2', 'Time (UTC+7),ETH\n2026-11-01 14:05,2'],
-      '2',
+    'counts if the headers state different time zones': [
+      ['Time (UTC),ETH\n2026-11-01 14:05,2', 'Time (UTC+7),ETH\n2026-11-01 14:05,2'],
+      '4',
     ],
     'counts if the earlier table has fewer copies': [[once, twice], '1'],
     'counts only as often as the fullest table has it': [[once, twice, twice, once], '1'],
@@ -128,8 +129,8 @@ describe('a row that is identical to one in an earlier table', () => {
       '2; skipped-duplicates b.csv:2',
       BY_DAY,
     ],
-    'causes that warning if its reference is only a word': [
-      ['Date,Reference,ETH\n2026-11-01,Salary,2', 'Date,Reference,ETH\n2026-11-01,Salary,2'],
+    'causes that warning if its reference is not an id': [
+      ['Date,Reference,ETH\n2026-11-01,Salary 11/2026,2', 'Date,Reference,ETH\n2026-11-01,Salary 11/2026,2'],
       '2; skipped-duplicates b.csv:2',
       BY_DAY,
     ],
@@ -143,6 +144,22 @@ describe('a row that is identical to one in an earlier table', () => {
       '2',
       BY_DAY,
     ],
+  })
+})
+
+describe('an export and its renamed copy', () => {
+  it('count once, although only one name has the time zone', async () => {
+    const bytes = Buffer.from('Time,ETH\n2026-11-01 14:05,2')
+    const inputs = ['history(UTC+7).csv', 'november.csv'].map((name) => ({ name, bytes }))
+    const files = await readPaymentFiles(inputs, {
+      base: 'ETH',
+      nowMs: Date.parse('2026-12-21'),
+      answers: { timezone: 'UTC' },
+    })
+    assert.deepEqual(
+      files.map(({ sheets }) => sheets[0]?.payments.length),
+      [1, 0],
+    )
   })
 })
 
@@ -187,6 +204,14 @@ describe('a payment that an earlier table may contain in another form counts, wi
         'ID,Time,Customer,ETH,Today USD\n1,@2,Ben,2,6200',
       ],
       '7; possible-duplicates b.csv:2',
+    ],
+    'for invoices and their wallet, if neither has times': [
+      [
+        createSales('Invoice', [1, 2]),
+        table('Date,From,ETH', ...[1, 2].map((day) => `2026-11-0${day},${HASH.slice(0, 42)},0.1`)),
+      ],
+      '0.4; possible-duplicates b.csv:2,3',
+      BY_DAY,
     ],
     'for one hash at very different times': [
       [`Time,Order,Hash,ETH\n@1,1007,${HASH},2`, `Time,Txid,ETH\n@3,${HASH},2`],

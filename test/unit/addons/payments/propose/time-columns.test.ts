@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { findZoneInFileName } from '../../../../../src/addons/payments/cells/time-zones.ts'
+import { findZoneInFileName } from '../../../../../src/addons/payments/cells/file-name-zone.ts'
 import { readTable, saveMapping } from '../../../../helpers/addons/payments/payment-tables.ts'
 
 const TABLE = 'Time,ETH\n2026-11-05 14:05:00,2'
@@ -19,6 +19,10 @@ describe("the time zone in a file's name", () => {
     'history(UTC+0).csv': 'UTC',
     'history_2026-11_UTC-5.csv': '-05:00',
     'history (UTC).csv': 'UTC',
+    'history-202612011030(UTC).csv': 'UTC',
+    'trades_2026-11-01_2026-11-30_UTC+8.csv': '+08:00',
+    '123456789_history_UTC+8.csv': '+08:00',
+    'export 2026-12-01 2.05 PM UTC+1.csv': undefined,
     'history-UTC+2.csv': '+02:00',
     'export 2026-12-01 14:05 (UTC).csv': undefined,
     'export 2026-12-01 14-05 UTC+1.csv': undefined,
@@ -31,7 +35,10 @@ describe("the time zone in a file's name", () => {
     'DUTCH.csv': undefined,
   }
   for (const [name, zone] of Object.entries(zonesByName)) {
-    it(`is ${zone ?? 'not found'} in ${name}`, () => assert.equal(findZoneInFileName(name), zone))
+    it(`is ${zone ?? 'not certain'} in ${name}`, () => {
+      const found = findZoneInFileName(name)
+      assert.equal(found?.isCertain === true ? found.zone : undefined, zone)
+    })
   }
 
   it('answers the question about the zone, and takes precedence over --timezone', async () => {
@@ -48,19 +55,21 @@ describe("the time zone in a file's name", () => {
     }
   })
 
-  it('comes with a caution only if it overrides another zone', async () => {
-    for (const [timezone, count] of [
-      ['UTC', 1],
-      ['+07:00', 0],
-    ] as const) {
-      const [file] = await readTable(TABLE, { name: 'a(UTC+7).csv', timezone })
-      assert.equal(file?.sheets[0]?.cautions.filter((caution) => caution.includes('zone')).length, count)
+  it("comes with a caution if it differs from the user's zone, whichever of them is used", async () => {
+    const cases = [
+      ['a(UTC+7).csv', 'UTC', 1],
+      ['a(UTC+7).csv', '+07:00', 0],
+      ['payments_UTC.csv', 'Europe/Berlin', 1],
+    ] as const
+    for (const [name, timezone, count] of cases) {
+      const [file] = await readTable(TABLE, { name, timezone })
+      assert.equal(file?.sheets[0]?.cautions.filter((caution) => caution.includes('UTC')).length, count)
     }
   })
 
-  it('does not override --timezone for a later file that is read with its mapping', async () => {
+  it('is not saved for other files', async () => {
     const mapping = await saveMapping(TABLE, { name: 'a(UTC+7).csv' })
-    assert.equal(await readUtcTime(TABLE, { mapping }), '07:05')
+    await assert.rejects(readTable(TABLE, { mapping }), { code: 'open-questions' })
     assert.equal(await readUtcTime(TABLE, { mapping, timezone: 'UTC' }), '14:05')
   })
 

@@ -46,6 +46,8 @@ describe('trades of another coin that are priced in ether', () => {
     'Pair,Currency,Amount,Price,Total': ['LINK/ETH,ETH,50.5,0.005,0.2525', 'Pair,Currency'],
     'Security,Amount,Price,Currency': ['PENDLE,50.5,0.005,ETH', 'Security,Currency'],
     'Coin,Amount,Price,Currency': ['MNT,50.5,0.005,ETH', 'Coin,Currency'],
+    'Asset,Amount,Price,Currency': ['Basic Attention Token,50.5,0.005,ETH', 'Asset,Currency'],
+    'Description,Amount,Price,Currency,Total': ['Chainlink,50.5,0.005,ETH,0.2525', 'Description,Currency'],
     'Coin,Currency,Amount,Price': ['ETH,USD,1.5,3000\n@2,LINK,ETH,50.5,0.005', 'Coin,Currency'],
   }
   for (const [header, [row, choices]] of Object.entries(layouts)) {
@@ -69,6 +71,8 @@ describe('an amount of ether causes no question about its asset', () => {
     'Item,Amount,Currency,Price': 'PRO,1.5,ETH,1.5',
     'Token Name,Amount,Currency,Value': 'Bored Ape,1.5,ETH,4500',
     'Pair,Amount,Currency,Price': 'LINK/ETH,1.5,ETH,0.005',
+    'Name,Amount,Currency,Fee,Total': 'KPMG,1.5,ETH,0.1,1.4',
+    'Token,Amount,Currency,Value': 'BAYC,1.5,ETH,0.00',
     'Token,Amount,Currency': 'BAYC,1.5,ETH',
   }
   for (const [header, row] of Object.entries(layouts)) {
