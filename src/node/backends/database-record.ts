@@ -17,6 +17,8 @@ const RECORD_FILE = DATA_FILES.externalDatabase.name
 export interface DatabaseRecord {
   /** Call this whenever the database has responded, so that a mistyped URL is never recorded. It doesn't reject. */
   save(): Promise<void>
+  /** Waits until the file is no longer being written. */
+  flush(): Promise<void>
   /** Describes an unconfirmed switch to an embedded Postgres. Returns undefined if there is none. */
   getProblem(): string | undefined
 }
@@ -44,19 +46,26 @@ export async function openDatabaseRecord(logger: Logger, options: DatabaseRecord
       `which it used before: set the variable and restart the node, or confirm the change by moving away ${file}`
   }
 
+  async function write(): Promise<void> {
+    try {
+      await writeFileAtomically(file, `${database}\n`)
+    } catch (error) {
+      recorded = undefined
+      logger.warn(`failed to write ${file}, so a restart without GP_DATABASEURL may not be reported`, { error })
+    }
+  }
+
+  let lastWrite = Promise.resolve()
   return {
+    flush: () => lastWrite,
     getProblem: () => (problem !== undefined && existsSync(file) ? problem : undefined),
 
     async save() {
       if (isEmbedded || recorded === database) return
       if (recorded !== undefined) logger.info(`GP_DATABASEURL has changed from ${recorded} to ${database}`)
       recorded = database
-      try {
-        await writeFileAtomically(file, `${database}\n`)
-      } catch (error) {
-        recorded = undefined
-        logger.warn(`failed to write ${file}, so a restart without GP_DATABASEURL may not be reported`, { error })
-      }
+      lastWrite = write()
+      await lastWrite
     },
   }
 }

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { readdirSync } from 'node:fs'
 import { mkdir, readFile, readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
@@ -46,6 +47,15 @@ describe('the record of an external database', () => {
       assert.deepEqual([record.getProblem(), logger.at('warn')], [undefined, []])
     }
     assert.match((await start(dataDir)).record.getProblem() ?? '', /new\.example\.com/)
+  })
+
+  it('can be flushed, so that a stopped node writes nothing more', async (t) => {
+    const dataDir = await temporaryDirectory(t)
+    const options = { dataDir, configuredUrl: EXTERNAL_URL, url: EXTERNAL_URL }
+    const record = await openDatabaseRecord(new RecordingLogger(), options)
+    void record.save()
+    await record.flush()
+    assert.deepEqual(readdirSync(dataDir), ['external-database'])
   })
 
   it('contains no password, in any form of connection string', async (t) => {
