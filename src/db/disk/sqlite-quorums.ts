@@ -12,7 +12,7 @@ export interface QuorumChange {
  * For this many rounds around a change, both the old and the new quorum are accepted. The nodes of a network don't all restart at
  * the same time, and a statement may not be committed until the round after its own.
  */
-const TRANSITION_ROUNDS = 2
+export const TRANSITION_ROUNDS = 2
 /** A start with a quorum of 1 must not let a single signer add rows to the rounds before or after that run. */
 const MIN_EXTENDED_QUORUM = 2
 

@@ -141,6 +141,44 @@ describe('after a restart with another quorum', () => {
   })
 })
 
+describe('a quorum that was saved with a clock that was ahead', () => {
+  const FUTURE_ROUND = 9_000
+
+  for (const [oldQuorum, quorum] of [
+    [3, 4],
+    [1, 3],
+    [1, 2],
+    [3, 1],
+  ] as const) {
+    it(`is reported with restarts that complete the change from ${oldQuorum} to ${quorum}`, async (t) => {
+      const starts = [{ at: 500, quorum: oldQuorum }, { at: FUTURE_ROUND, quorum }, { quorum }]
+      const warning = (await restart(t, ...starts)).past.describeFutureQuorum()
+      const temporaryQuorum = Number(warning?.match(/GP_MINIMUMSIGNERCOUNT=(?<quorum>\d+)/)?.groups?.['quorum'])
+      assert.ok(temporaryQuorum > 1, 'the node must not sign prices alone')
+
+      const { past } = await restart(t, ...starts, { quorum: temporaryQuorum }, { quorum })
+      assert.equal(past.describeFutureQuorum(), undefined)
+      assert.equal(getQuorums(past, 1_002 + ROUNDS_PER_DAY).row, quorum)
+      const { past: withRightClock } = await restart(t, { at: 500, quorum: oldQuorum }, { quorum })
+      assert.deepEqual(getQuorums(past, 600), getQuorums(withRightClock, 600))
+    })
+  }
+
+  it('is not reported if it makes no difference', async (t) => {
+    for (const starts of [
+      [{ quorum: 4 }],
+      [{ at: FUTURE_ROUND, quorum: 2 }, { quorum: 2 }],
+      [
+        { at: FUTURE_ROUND, quorum: 4 },
+        { quorum: 4, signedFrom: 900 },
+      ],
+    ]) {
+      const { past } = await restart(t, { at: 500, quorum: 3 }, ...starts)
+      assert.equal(past.describeFutureQuorum(), undefined)
+    }
+  })
+})
+
 it("another network's rows have no rules", () => {
   assert.equal(startNewNode({}).rowRules({ network: 'another', round: round(900), proposer: A }), undefined)
 })
