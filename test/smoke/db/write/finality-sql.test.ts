@@ -1,5 +1,5 @@
-// The nodes in these tests are only their connections to one database. Each registers itself, and then sends the reports
-// that a test gives it. No round is final at first, so the round numbers start at 0.
+// The nodes in these tests are only their connections to one database. Each registers itself, and then sends the
+// reports that a test gives it. No round is final at first, so the round numbers start at 0.
 
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
@@ -123,6 +123,15 @@ describe('a running node', () => {
     await database.query('ALTER TABLE signer_quiet_periods ADD CONSTRAINT refuse CHECK (false)')
     const table = openPriceTable(database, { quietPeriod: { signer: alice.address, durationMs: 1_000 } })
     await assert.rejects(table.write([priceRow()]), { name: 'TableUnavailableError' })
+  })
+
+  it("neither joins an existing network nor goes on reporting if it can't register there", async (t) => {
+    const database = await createTestDatabase(t)
+    const { report } = await startNode(database, { key: alice })
+    await database.query('DELETE FROM signer_quiet_periods')
+    await database.query('ALTER TABLE signer_quiet_periods ADD CONSTRAINT refuse CHECK (false)')
+    await assert.rejects(report({ settledBefore: 10 }), { name: 'TableUnavailableError' })
+    await assert.rejects(startNode(database, { key: bob }), { name: 'TableUnavailableError' })
   })
 
   it('is held up by a node of release 1.3 until the deadline', async (t) => {

@@ -1,5 +1,6 @@
-// These tests start alice's real node, and check what it signs and stores. She is the only signer, and her database has a
-// price of yesterday. The clock is manual, starts at noon, and moves only while a test waits in `network.until`.
+// These tests start alice's real node, and check what it signs and stores. After `setUp`, she is the only signer, and
+// her database has a price of yesterday. The clock is manual, starts at noon, and moves only while a test waits in
+// `network.until`.
 
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
@@ -9,17 +10,20 @@ import { addStarts } from '../../../../src/agreements/members/signed-starts.ts'
 import type { PriceRow } from '../../../../src/core/consensus/price-rows.ts'
 import { NodeDisk } from '../../../../src/db/disk/node-disk.ts'
 import { DAY_MS } from '../../../../src/lib/time.ts'
+import { toStoredDayJson } from '../../../../src/protocol/days/day-json.ts'
 import type { DayNumber } from '../../../../src/protocol/days/day-record.ts'
+import { createConfiguredVersion } from '../../../../src/protocol/members/network-version.ts'
 import { createSavedNetwork } from '../../../helpers/agreements/members/half-signed.ts'
-import { firstVersion, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
+import { firstVersion, nextVersion, signVersion } from '../../../helpers/agreements/members/version-chains.ts'
 import { ALL_TIMES } from '../../../helpers/core/select-waiting-rows.ts'
+import { createSettings } from '../../../helpers/core/test-driver.ts'
 import { type ObservedNode, readProblemCodes } from '../../../helpers/cluster/running-node.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { openTroubledNetwork } from '../../../helpers/node/troubled-network.ts'
 import { signDay } from '../../../helpers/protocol/signed-days.ts'
-import { INTERVAL_MS, alice } from '../../../helpers/protocol/statements.ts'
+import { INTERVAL_MS, type TestSigner, alice, bob, carol, dave } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 
 const NETWORK = 'test-network'
@@ -93,6 +97,40 @@ describe('a real node', () => {
     await network.until(() => hasRecord(yesterday), 'the day is signed')
     assert.ok(JSON.stringify(await table.days.readStoredDays([yesterday])).includes(row.attestation.id))
   })
+})
+
+it('a real node restores a day from before the first version that was signed under an earlier quorum', async (t) => {
+  const database = await createTestDatabase(t)
+  const table = openPriceTable(database)
+  const signers = [alice, bob, carol, dave]
+  const network = await openTroubledNetwork(t, { databaseUrl: database.url, signers, quorum: 4 })
+  const today = Math.floor(network.clock.now().wallMs / DAY_MS) as DayNumber
+  const yesterday = (today - 1) as DayNumber
+  const earlierDay = (today - 2) as DayNumber
+
+  const configured = createConfiguredVersion({ ...createSettings(signers), minimumSigners: 4 })
+  const firstRound = getDayRounds(today, table.options).before
+  const first = nextVersion(signVersion(configured, []), { quietPeriod: 10_000, firstRound }, signers)
+  await network.saveNetwork('alice', {
+    ...createSavedNetwork(first),
+    root: { kind: 'configured', version: configured },
+  })
+
+  const diskComponents = { clock: network.clock, logger: new RecordingLogger() }
+  const disk = new NodeDisk(diskComponents, { directory: network.getDataDir('alice') })
+  function saveCopy(day: DayNumber, keys: readonly TestSigner[]): void {
+    const contents = [{ pair: 'ETH-USD', round: getDayRounds(day, table.options).from, ids: [] }]
+    disk.openDayBackup(NETWORK).save(day, toStoredDayJson(signDay(day, contents, { signers: keys })))
+  }
+  saveCopy(earlierDay, [alice, bob, carol])
+  saveCopy(yesterday, signers)
+  disk.close()
+
+  await network.startNode('alice', alice)
+  const hasRecord = async (day: DayNumber) => (await table.days.readHistoryDays(day)) !== undefined
+  // The copies are restored in order, so the node has dealt with the earlier day by then.
+  await network.until(() => hasRecord(yesterday), 'the day that all four have signed is restored')
+  assert.ok(await hasRecord(earlierDay))
 })
 
 describe('a real node does not sign a day', () => {
