@@ -84,7 +84,7 @@ export class AttemptLog {
     }
   }
 
-  /** Explains, once per position in the chain, why this node ignores a version that other members may be waiting for. */
+  /** Explains, once per position in the chain, why this node ignores a version that others may be waiting for. */
   #reportUnknownName(proposed: readonly ProposedVersion[]): void {
     const { next } = this.#agreement
     if (this.#unknownNameParentId === next.parentId) return

@@ -1,5 +1,5 @@
-// `startLoneDayNode` runs alice's real `DayAgreementDriver` with a table and a signing history in memory. It has no peers:
-// a test plays them with `send`.
+// `startLoneDayNode` runs alice's real `DayAgreementDriver` with a table and a signing history in memory. It has no
+// peers: a test plays them with `send`.
 //
 // The clock is manual, and starts at noon of `TODAY`. A day has four rounds, and the table starts with one price of
 // yesterday. The node computes and announces yesterday's record after 30 seconds. If alice is the only signer, it signs

@@ -1,5 +1,5 @@
-// Several networks can share a database. Each test first fills it with the data of a network named `other`, which has the
-// same signers, pairs and rounds, and then checks that `test-network` works as if it were alone.
+// Several networks can share a database. Each test first fills it with the data of a network named `other`, which has
+// the same signers, pairs and rounds, and then checks that `test-network` works as if it were alone.
 
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
