@@ -69,7 +69,8 @@ function isSummary({ sheet }: Grid): boolean {
 
 function isReferenceSheet({ sheet }: Grid): boolean {
   const words: readonly string[] = normalizeText(sheet).match(/\p{L}+/gu) ?? []
-  if (words.includes('prices') || words.includes('rates')) return true
+  const mentionsPrices = words.includes('prices') || words.includes('rates')
+  if (mentionsPrices && !words.includes('payments')) return true
   const otherWords = words.filter((word) => !REFERENCE_SHEETS.test(word))
   const hasReferenceWord = otherWords.length < words.length
   return hasReferenceWord && otherWords.every(isQualifier)

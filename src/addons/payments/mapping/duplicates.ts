@@ -1,4 +1,5 @@
 import { formatList } from '../../../lib/text.ts'
+import { isDate, parseMonth } from '../cells/dates.ts'
 import { formatGrouped, sumDecimals } from '../cells/money.ts'
 import { HEADERS } from '../cells/vocabulary.ts'
 import { formatRowNumbers } from '../files/grid.ts'
@@ -8,6 +9,9 @@ import { type ComparedSheet, findPossibleDuplicates } from './possible-duplicate
 import { type KeyedPayment, type Original, RepeatFinder, listKeyedPayments } from './repeated-rows.ts'
 import { findIdColumns, readCell } from './row-identity.ts'
 import { isUserOverride } from './row-overrides.ts'
+
+/** Matches a month or a quarter, such as `2026-11`, `11/26` or `Q4-2026`. */
+const NUMERIC_PERIOD = /^(?:20\d\d\WQ?\d\d?|Q?\d\d?\W(?:20)?\d\d)$/i
 
 /** The payments that may be duplicates, each with the name of the earlier sheet that may contain it. */
 type Doubts = ReadonlyMap<Payment, string>
@@ -112,10 +116,11 @@ function findDoubtfulSkips(sheet: PaymentSheet, repeats: ReadonlyMap<number, Ori
   return doubts
 }
 
-/** A reference such as `Salary 11/2026` or `2026-11` can be the same for several payments. */
+/** A reference such as `Salary 11/2026`, `Nov-2026` or `2026-11-01` can be the same for several payments. */
 function isId(text: string): boolean {
-  const isMonth = /^(?:\d{4}\W\d\d|\d\d?\W\d{4})$/.test(text)
-  return /\d/.test(text) && !text.includes(' ') && !isMonth
+  const [word = ''] = /^\p{L}+(?=\W?\d{2,4}$)/u.exec(text) ?? []
+  const isPeriod = NUMERIC_PERIOD.test(text) || parseMonth(word) > 0 || isDate(text)
+  return /\d/.test(text) && !text.includes(' ') && !isPeriod
 }
 
 function addMessages({ sheet, similarRows, doubtfulSkips }: SheetWithoutRepeats, possible: Doubts): PaymentSheet {

@@ -8,7 +8,7 @@ import type { Mapping } from './mapping.ts'
 const OUTGOING_NAMES = compileTerms(`purchases, disposal, disposals, outflow, outflows, outgoings, spending, einkaufe,
   abgange, achats, depenses, compras, gastos`)
 /** These words don't count in a file's name. For example, programs often call their output `out.csv`. */
-const OUTGOING_SHEET_NAMES = compileTerms('out, purchase, costs, kaufe')
+const OUTGOING_SHEET_NAMES = compileTerms('out, purchase, =costs, kaufe')
 const INCOMING_SHEET_NAMES = compileTerms('in, sales, inflow, inflows, acquisitions')
 
 /** Returns the word in the name of a sheet or of its file that suggests outgoing payments, if there is one. */

@@ -39,7 +39,7 @@ export function proposeTimeColumns(draft: MappingDraft, preset: Mapping | undefi
   const isPresetColumn = preset !== undefined && requireColumn(columns, preset.time) === timeColumn
   if (isPresetColumn && draft.origin === 'mapping file') {
     const statedZone = preset.fileTimeZone ?? findHeaderZone(timeColumn)
-    const isZoneOpen = statedZone === undefined && preset.zoneColumn === undefined
+    const isZoneOpen = (statedZone ?? preset.zoneColumn ?? findTitleZone(draft)) === undefined
     return {
       time: preset.time,
       clock: preset.clock,
@@ -79,7 +79,8 @@ function takeZoneFromName({ fileName, cautions }: MappingDraft, userZone: string
 /** Whether only the name of a sheet's file states its time zone. That zone doesn't apply to other files. */
 export function isZoneFromFileName(sheet: PaymentSheet): boolean {
   const { time, clock, grid, fileName, mapping } = sheet
-  if (mapping.fileTimeZone !== findZoneInFileName(fileName)?.zone) return false
+  const nameZone = findZoneInFileName(fileName)
+  if (nameZone?.isCertain !== true || nameZone.zone !== mapping.fileTimeZone) return false
   if (findKnownExport(grid)?.known.isUtc === true) return false
   return (findHeaderZone(time) ?? findHeaderZone(clock) ?? findTitleZone(sheet)) === undefined
 }

@@ -21,12 +21,12 @@ const QUOTE_HEADERS = compileTerms('quote*, *price*, counter*, invoice*, billing
 /** The headers that may name a coin, a pair, or something else entirely. */
 const PRODUCT_HEADERS = compileTerms('market*, instrument*, =product, =name, =item, =security')
 /** The headers that say something about an asset other than its name. */
-const CATEGORY_HEADERS = compileTerms('type, class, id, standard, category, address, exchange, fiat')
+const CATEGORY_HEADERS = compileTerms('type, class, id, standard, category, address, exchange, marketplace, fiat')
 const TOTAL_HEADERS = compileTerms('*total*, cost*, *value*, proceeds, *summe, *wert, gesamt*')
 /** Words in such columns that are not the name of a coin. */
-const CATEGORIES = compileTerms('=spot, =margin, =future*, =otc, =crypto*, =native, =erc20, =coin, =token')
+const CATEGORIES = compileTerms('=spot, =margin, =future*, =otc, =crypto*, =native, erc, =coin, =token')
 const COIN_NAME = /^\$?(?=.*\p{L})[\p{L}\d. ()-]+$/u
-const TICKER = /^[A-Z]{2,10}$/
+const TICKER = /^(?=.*[A-Z])[A-Z\d]{2,10}$/
 
 /** Allows for rounding and fees when a total is compared with a quantity times its price. */
 const TOTAL_TOLERANCE = 0.02
@@ -74,7 +74,8 @@ export function findTradedCoin(amount: Column, asset: Column, sheet: Sheet): Tra
       if (isPair) return assetRank === 'quote' || mayBelongToPrice
       if (!PRODUCT_HEADERS.test(column.normalizedName)) return hasAssetHeader(column)
       // A name in capitals may also be a customer or an article.
-      return TICKER.test(text) && numbers.prices.length > 0 && numbers.totals.length === 0
+      const hasSmallTotal = numbers.totals.some((total) => total < numbers.amount / 2)
+      return TICKER.test(text) && (numbers.prices.length > 0 || hasSmallTotal)
     })
     if (example !== undefined) return { ...example, column }
   }
@@ -165,7 +166,7 @@ function mayBeQuantity({ amount, prices, totals, others }: TradeNumbers): boolea
 }
 
 function explainsTotal({ amount, prices, totals }: TradeNumbers): boolean {
-  return prices.some((price) => price !== 1 && totals.some((total) => isClose(amount * price, total)))
+  return prices.some((price) => !isClose(price, 1) && totals.some((total) => isClose(amount * price, total)))
 }
 
 function isClose(a: number, b: number): boolean {

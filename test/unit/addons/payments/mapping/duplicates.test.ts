@@ -129,11 +129,6 @@ describe('a row that is identical to one in an earlier table', () => {
       '2; skipped-duplicates b.csv:2',
       BY_DAY,
     ],
-    'causes that warning if its reference is not an id': [
-      ['Date,Reference,ETH\n2026-11-01,Salary 11/2026,2', 'Date,Reference,ETH\n2026-11-01,Salary 11/2026,2'],
-      '2; skipped-duplicates b.csv:2',
-      BY_DAY,
-    ],
     'causes no warning once the user has decided': [
       [salary, salary, salary],
       '4',
@@ -145,6 +140,15 @@ describe('a row that is identical to one in an earlier table', () => {
       BY_DAY,
     ],
   })
+})
+
+describe('a skipped row with only a date causes a warning', () => {
+  for (const reference of ['Salary', 'Salary 11/2026', '2026-11', 'Q4-2026', 'Nov-2026']) {
+    it(`although its reference is ${reference}`, async () => {
+      const salary = `Date,Reference,ETH\n2026-11-01,${reference},2`
+      assert.equal(await summarize([salary, salary], { ...BY_DAY, amount: 'ETH' }), '2; skipped-duplicates b.csv:2')
+    })
+  }
 })
 
 describe('an export and its renamed copy', () => {

@@ -23,6 +23,10 @@ describe("the time zone in a file's name", () => {
     'trades_2026-11-01_2026-11-30_UTC+8.csv': '+08:00',
     '123456789_history_UTC+8.csv': '+08:00',
     'export 2026-12-01 2.05 PM UTC+1.csv': undefined,
+    'trades 2026 (UTC+7).csv': '+07:00',
+    'Q4_UTC+8.csv': '+08:00',
+    'GMT_staking_(UTC+7).csv': '+07:00',
+    'export_20261201T1405_UTC+1.csv': undefined,
     'history-UTC+2.csv': '+02:00',
     'export 2026-12-01 14:05 (UTC).csv': undefined,
     'export 2026-12-01 14-05 UTC+1.csv': undefined,
@@ -71,6 +75,11 @@ describe("the time zone in a file's name", () => {
     const mapping = await saveMapping(TABLE, { name: 'a(UTC+7).csv' })
     await assert.rejects(readTable(TABLE, { mapping }), { code: 'open-questions' })
     assert.equal(await readUtcTime(TABLE, { mapping, timezone: 'UTC' }), '14:05')
+  })
+
+  it('yields to a title that the table of a saved mapping did not have', async () => {
+    const mapping = await saveMapping(TABLE, { timezone: 'UTC' })
+    assert.equal(await readUtcTime(`All times are in UTC\n${TABLE}`, { name: 'a(UTC+7).csv', mapping }), '14:05')
   })
 
   it('yields to a zone in the table, also with a saved mapping', async () => {

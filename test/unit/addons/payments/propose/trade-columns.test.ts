@@ -48,6 +48,8 @@ describe('trades of another coin that are priced in ether', () => {
     'Coin,Amount,Price,Currency': ['MNT,50.5,0.005,ETH', 'Coin,Currency'],
     'Asset,Amount,Price,Currency': ['Basic Attention Token,50.5,0.005,ETH', 'Asset,Currency'],
     'Description,Amount,Price,Currency,Total': ['Chainlink,50.5,0.005,ETH,0.2525', 'Description,Currency'],
+    'Name,Amount,Price,Currency,Fee,Total': ['API3,50.5,0.005,ETH,0.01,0.2625', 'Name,Currency'],
+    'Security,Amount,Cost,Currency': ['LINK,50.5,0.2525,ETH', 'Security,Currency'],
     'Coin,Currency,Amount,Price': ['ETH,USD,1.5,3000\n@2,LINK,ETH,50.5,0.005', 'Coin,Currency'],
   }
   for (const [header, [row, choices]] of Object.entries(layouts)) {
@@ -73,6 +75,7 @@ describe('an amount of ether causes no question about its asset', () => {
     'Pair,Amount,Currency,Price': 'LINK/ETH,1.5,ETH,0.005',
     'Name,Amount,Currency,Fee,Total': 'KPMG,1.5,ETH,0.1,1.4',
     'Token,Amount,Currency,Value': 'BAYC,1.5,ETH,0.00',
+    'Description,Amount,Currency,Rate,Total': 'Consulting,1.5,ETH,0.99,1.5',
     'Token,Amount,Currency': 'BAYC,1.5,ETH',
   }
   for (const [header, row] of Object.entries(layouts)) {
