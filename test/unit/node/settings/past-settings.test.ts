@@ -164,6 +164,16 @@ describe('a quorum that was saved with a clock that was ahead', () => {
     })
   }
 
+  it('is reported without a restart that the number of signers would not allow', async (t) => {
+    const starts = [
+      { at: 500, quorum: 1 },
+      { at: FUTURE_ROUND, quorum: 2 },
+      { quorum: 2, signers: [A, B] },
+    ]
+    const { past } = await restart(t, ...starts)
+    assert.doesNotMatch(past.describeFutureQuorum() ?? assert.fail('no warning'), /GP_MINIMUMSIGNERCOUNT/)
+  })
+
   it('is not reported if it makes no difference', async (t) => {
     for (const starts of [
       [{ quorum: 4 }],
