@@ -53,7 +53,7 @@ export function skipDuplicates(sheets: readonly PaymentSheet[]): readonly Paymen
 
 interface RowContext {
   readonly repeats: ReadonlyMap<number, Original>
-  /** Those of the earlier sheets. This sheet's are added to it. */
+  /** Shared by all sheets. Each payment that counts is added to it. */
   readonly seenTimesAndAmounts: Set<string>
 }
 

@@ -1,9 +1,9 @@
 import { getOrInsert } from '../../../lib/memoize.ts'
 import { formatRowCells } from '../files/columns.ts'
-import { isZoneFromFileName } from '../propose/time-columns.ts'
 import type { Payment, PaymentSheet } from './apply-mapping.ts'
 import { type TransactionReader, createTransactionReader, readCell } from './row-identity.ts'
 import { isUserOverride } from './row-overrides.ts'
+import { isZoneFromFileName } from './stated-zones.ts'
 
 /** A row that a later sheet may repeat. */
 export interface Original {

@@ -5,7 +5,7 @@ import type { Mapping, RowOverride } from '../mapping/mapping.ts'
 import type { MappingDraft } from '../mapping/questions.ts'
 import type { Row } from '../mapping/read-rows.ts'
 import { hasTimesOfDay, resolveTimeColumns, swapDayAndMonth } from '../mapping/read-times.ts'
-import { findHeaderZone } from './time-columns.ts'
+import { findHeaderZone } from '../mapping/stated-zones.ts'
 
 /**
  * Works out how a sheet's dates are written, and adds a question to the draft for anything that remains ambiguous.

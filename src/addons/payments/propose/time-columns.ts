@@ -1,22 +1,13 @@
 import { hasTimeOfDay, isDate, parseCellTime, parseTimeOfDay } from '../cells/dates.ts'
 import { findZoneInFileName } from '../cells/file-name-zone.ts'
-import { findZoneInText, parseZone } from '../cells/time-zones.ts'
+import { parseZone } from '../cells/time-zones.ts'
 import { HEADERS, normalizeText } from '../cells/vocabulary.ts'
-import {
-  type Column,
-  type Sheet,
-  findColumns,
-  getColumnId,
-  mostCellsMatch,
-  requireColumn,
-  splitList,
-} from '../files/columns.ts'
+import { type Column, findColumns, getColumnId, mostCellsMatch, requireColumn, splitList } from '../files/columns.ts'
 import { type Cell, SpreadsheetError, describeCell, formatCell } from '../files/grid.ts'
 import { MAX_TITLE_ROWS } from '../files/limits.ts'
-import { findKnownExport } from '../known-exports/known-exports.ts'
-import type { PaymentSheet } from '../mapping/apply-mapping.ts'
 import type { Mapping } from '../mapping/mapping.ts'
 import type { MappingDraft } from '../mapping/questions.ts'
+import { findHeaderZone, findTitleZone } from '../mapping/stated-zones.ts'
 import { chooseColumn, removeDuplicateColumns } from './choose-column.ts'
 
 type TimeSettings = Pick<Mapping, 'time' | 'clock' | 'zoneColumn' | 'fileTimeZone'>
@@ -74,33 +65,6 @@ function takeZoneFromName({ fileName, cautions }: MappingDraft, userZone: string
     )
   }
   return isCertain ? zone : undefined
-}
-
-/** Whether only the name of a sheet's file states its time zone. That zone doesn't apply to other files. */
-export function isZoneFromFileName(sheet: PaymentSheet): boolean {
-  const { time, clock, grid, fileName, mapping } = sheet
-  const nameZone = findZoneInFileName(fileName)
-  if (nameZone?.isCertain !== true || nameZone.zone !== mapping.fileTimeZone) return false
-  if (findKnownExport(grid)?.known.isUtc === true) return false
-  return (findHeaderZone(time) ?? findHeaderZone(clock) ?? findTitleZone(sheet)) === undefined
-}
-
-export function findHeaderZone(column: Column | undefined): string | undefined {
-  if (column === undefined) return undefined
-  const { zone, abbreviation } = findZoneInText(column.name) ?? {}
-  return zone === '+00:00' ? 'UTC' : (zone ?? abbreviation)
-}
-
-/** Finds a time zone in the rows above the header, as in "All times are in UTC". */
-function findTitleZone({ grid, headerRow }: Sheet): string | undefined {
-  const titles = grid.rows.slice(0, Math.max(0, headerRow)).flat().map(formatCell)
-  for (const title of titles) {
-    // A title with a year or a time states when the file was created, not which time zone its rows are in.
-    if (/\d{4}|\d:\d\d:/.test(title)) continue
-    const zone = findZoneInText(title)?.zone
-    if (zone !== undefined) return zone
-  }
-  return undefined
 }
 
 /** Matches the name that Windows gives a time zone, such as `Romance Standard Time`. */
