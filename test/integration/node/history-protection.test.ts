@@ -147,7 +147,9 @@ describe("a real node's history", { timeout: 300_000, concurrency: 3 }, () => {
     // A node without a disk can't tell that the list has changed.
     const newcomer = await network.startNode('newcomer', { ...change, GP_PRIVATEKEY: '' })
     network.expectErrors(newcomer)
-    await network.until(() => hasProblem(newcomer, 'ignored-records'), 'the ignored record is reported')
+    // At a random time in its first minute, the node notices the day's rows, and reports them instead of the record.
+    const isReported = async () => (await hasProblem(newcomer, 'ignored-records')) || hasProblem(newcomer, 'held-day')
+    await network.until(isReported, 'the ignored record or its day is reported')
   })
 
   it('refuses another round length before it signs, even while the database is down', async (t) => {
