@@ -28,6 +28,12 @@ const INTENDED_DIFFERENCES = [
     after: 'public, max-age=86400',
     reason: 'Since release 1.15, caches keep a day for only one day, because another network may reuse its URL.',
   },
+  {
+    path: /\/receipt[^/]*\.headers\.cache-control$/,
+    before: 'no-store',
+    after: 'no-store, no-transform',
+    reason: 'Since release 1.18, a CDN is told not to add scripts to a receipt, which would make it invalid.',
+  },
 ]
 
 /** Values that can differ between two runs of the same release. */
