@@ -135,7 +135,7 @@ export class HostLookups {
     this.#warnedAtMs = monoMs
     this.#logger?.warn(
       `a DNS lookup failed (${code}), so the host's last address, ${addresses[0]?.address}, is used for up to an hour: ` +
-        `${DNS_ADVICE}, and those of the host's domain`,
+        `${DNS_ADVICE}, and the name servers of the host's domain`,
     )
   }
 

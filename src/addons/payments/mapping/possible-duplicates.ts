@@ -36,6 +36,7 @@ interface Group {
   readonly payments: readonly Payment[]
 }
 
+/** If neither sheet has times of day, at least this share of the larger group must have a twin. */
 const MIN_SHARE_WITHOUT_TIMES = 0.8
 
 /** Two payments in different sheets that may be the same. */
