@@ -47,6 +47,7 @@ const PYTHON_FILES: readonly string[] = [
   '_types.py',
   '_verify_results.py',
   '_verify_statement.py',
+  '_version_encoding.py',
   '_versions.py',
   '_watch_prices.py',
   'py.typed',

@@ -16,11 +16,13 @@ import {
   type DayTiming,
   ANCESTOR_DELAY_DAYS,
   computeRecordId,
+  getDaySigners,
   getDayStartMs,
 } from '../protocol/days/day-record.ts'
 import { verificationCurve } from '../protocol/recover-address.ts'
 import type { NodeProblem } from './client.d.ts'
 import type { DayFiles } from './day-files.ts'
+import { limitSignatures } from './limit-signatures.ts'
 import { PriceError } from './price-error.ts'
 import type { Verified } from './verify-statement.ts'
 
@@ -64,7 +66,9 @@ export class VerifiedRecords {
 
     const hasEnoughSigners = (signers: Iterable<Address>): boolean =>
       validateDaySigners(record, signers, this.#rules) === undefined
-    const { signers } = parseSignedRecord(verificationCurve, signed, network, hasEnoughSigners)
+    const { isSigner } = getDaySigners(record.day, this.#rules)
+    const signatures = limitSignatures(Array.isArray(signed.signatures) ? signed.signatures : [], isSigner)
+    const { signers } = parseSignedRecord(verificationCurve, { record, signatures }, network, hasEnoughSigners)
     if (!hasEnoughSigners(signers)) return undefined
 
     const recordId = this.#addRecord(record)

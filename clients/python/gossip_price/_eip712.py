@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import re
 import sys
+from collections import Counter
 from collections.abc import Iterable
 from functools import lru_cache
 from typing import Any
@@ -30,12 +31,15 @@ _PRICE_TYPE_HASH = keccak(
 )
 # Half the order of secp256k1. A signature with a larger s is not canonical.
 _MAX_CANONICAL_S = 0x7FFFFFFFFFFFFFFFFFFFFFFFFFFFFFFF5D576E7357A4501DDFE92F46681B20A0
+# An honest node lists one signature per signer. The second allows for a damaged copy before the valid one. Without a
+# limit, a node could keep the client busy with invalid signatures.
+_MAX_SIGNATURES_PER_SIGNER = 2
 
 
 def compute_statement_id(
     settings: Settings, value: int, round_: int, observed_ms: int, source: str, proposer: str
 ) -> str:
-    """Returns the EIP-712 digest of a price statement. It is ten times faster than `compute_typed_data_digest`."""
+    """Returns the EIP-712 digest of a price statement."""
     encoded_fields = (
         hash_string(settings.pair),
         value.to_bytes(32, "big"),
@@ -53,12 +57,6 @@ def compute_struct_digest(network: str, encoded_struct: bytes) -> str:
     :param encoded_struct: the type hash, followed by 32 bytes for each field
     """
     return "0x" + keccak(_get_digest_prefix(network) + keccak(encoded_struct)).hex()
-
-
-def compute_typed_data_digest(network: str, types: dict[str, list[dict[str, str]]], message: dict[str, Any]) -> str:
-    """Returns the EIP-712 digest of any typed data in the network's domain."""
-    signable = encode_typed_data(_get_domain(network), types, message)
-    return "0x" + keccak(b"\x19" + signable.version + signable.header + signable.body).hex()
 
 
 @lru_cache(64)
@@ -87,9 +85,15 @@ def select_valid_signatures(
 ) -> dict[str, Signature]:
     """Returns the first valid signature of each signer, by address. Stops verifying once it has found `limit` signers."""
     valid: dict[str, Signature] = {}
+    attempts_by_signer: Counter[str] = Counter()
     for signature in signatures:
-        if len(valid) < limit and signature.signer not in valid and is_valid_signature(digest, signature):
-            valid[signature.signer] = signature
+        if len(valid) >= limit:
+            break
+        signer = signature.signer
+        attempts_by_signer[signer] += 1
+        is_worth_verifying = signer not in valid and attempts_by_signer[signer] <= _MAX_SIGNATURES_PER_SIGNER
+        if is_worth_verifying and is_valid_signature(digest, signature):
+            valid[signer] = signature
     return valid
 
 
