@@ -4,6 +4,7 @@ import { fetchVersions } from '../../../../../src/addons/payments/commands/value
 import { toSignedVersionJson } from '../../../../../src/protocol/members/version-json.ts'
 import { firstVersion } from '../../../../helpers/agreements/members/version-chains.ts'
 import { startCoinbaseMock } from '../../../../helpers/core/sources/coinbase-mock.ts'
+import { HISTORIES } from '../../../../helpers/protocol/member-histories.ts'
 import { alice, bob } from '../../../../helpers/protocol/statements.ts'
 
 test("a valuation's proof gets only the versions in the fingerprint's chain", async (t) => {
@@ -13,4 +14,21 @@ test("a valuation's proof gets only the versions in the fingerprint's chain", as
   t.after(() => server.close())
   server.always(({ response }) => void response.end(JSON.stringify([forged, genuine].map(toSignedVersionJson))))
   assert.deepEqual(await fetchVersions([server.url], genuine.id), [toSignedVersionJson(genuine)])
+})
+
+test("a valuation's proof gets the longest valid chain that any server has", async (t) => {
+  const { versions } = HISTORIES['one member of four was replaced']
+  const [first = assert.fail(), second] = versions.map(toSignedVersionJson)
+  const behind = [first]
+  const withoutSignatures = [{ ...first, signatures: [] }, second]
+  const upToDate = [first, second]
+
+  const urls: string[] = []
+  for (const list of [behind, withoutSignatures, upToDate]) {
+    const server = await startCoinbaseMock()
+    t.after(() => server.close())
+    server.always(({ response }) => void response.end(JSON.stringify(list)))
+    urls.push(server.url)
+  }
+  assert.deepEqual(await fetchVersions(urls, versions[0].id), upToDate)
 })
