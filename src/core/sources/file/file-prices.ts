@@ -24,6 +24,7 @@ export class FilePrices {
       {
         ...components,
         getExchangeNames: (pair) => this.#getListings(pair).map(({ source }) => source),
+        areChosenByPair: true,
         getMaxAgeMs: (name, pair) => this.#getListings(pair).find(({ source }) => source === name)?.exchange.maxAgeMs,
       },
       { pairs: [...this.#listingsByPair.keys()], maxDeviation },

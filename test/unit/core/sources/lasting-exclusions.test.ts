@@ -1,0 +1,96 @@
+import assert from 'node:assert/strict'
+import { describe, it } from 'node:test'
+import { combineSources } from '../../../../src/core/sources/combined-source.ts'
+import { createMedians } from '../../../../src/core/sources/medians.ts'
+import { HOUR_MS, MINUTE_MS } from '../../../../src/lib/time.ts'
+import { ScriptedFeed, createObservation, failWith, returnPrices } from '../../../helpers/core/sources/scripted-feed.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
+
+const MAX_DEVIATION = 10_000_000n
+
+function createSources(pairs = ['ETH-USD']) {
+  const clock = new ManualClock()
+  const feeds = { coinbase: new ScriptedFeed(clock), gemini: new ScriptedFeed(clock), kraken: new ScriptedFeed(clock) }
+  const exchanges = new Map(Object.entries(feeds))
+  const sources = combineSources({ logger: new RecordingLogger(), exchanges }, { pairs, maxDeviation: MAX_DEVIATION })
+
+  /** Returns the warnings after that many rounds of ten minutes. */
+  async function runRounds(count: number) {
+    for (let round = 0; round < count; round++) {
+      await sources.fetch(pairs, new AbortController().signal)
+      await clock.advance(10 * MINUTE_MS)
+    }
+    return sources.getExclusionWarnings()
+  }
+  return { ...feeds, runRounds }
+}
+
+describe('one of three exchanges', () => {
+  for (const [state, step] of [
+    ['dead', failWith()],
+    ['far off', returnPrices({ price: '4000' })],
+  ] as const) {
+    it(`causes one warning for all pairs once it has been ${state} for an hour, until it is back`, async () => {
+      const { kraken, runRounds } = createSources(['ETH-USD', 'BTC-USD'])
+      kraken.always = step
+      assert.deepEqual(await runRounds(6), [])
+      const [warning = '', ...others] = await runRounds(1)
+      assert.match(warning, /kraken .*ETH-USD and BTC-USD/)
+      assert.deepEqual(others, [])
+
+      kraken.next(returnPrices())
+      assert.deepEqual(await runRounds(1), [])
+      assert.deepEqual(await runRounds(6), [])
+    })
+  }
+
+  it('causes no warning for a pair that it has never listed', async () => {
+    const { kraken, runRounds } = createSources(['ETH-USD', 'ETH-BRL'])
+    kraken.always = returnPrices({ without: ['ETH-BRL'] })
+    assert.deepEqual(await runRounds(20), [])
+  })
+
+  it('causes a warning for a pair that it no longer returns', async () => {
+    const { kraken, runRounds } = createSources(['ETH-USD', 'ETH-BRL'])
+    await runRounds(1)
+    kraken.always = returnPrices({ without: ['ETH-BRL'] })
+    assert.match((await runRounds(7)).join(), /kraken .* of ETH-BRL /)
+  })
+
+  it('causes a warning for a pair that it has never returned, if the operator has chosen it for that pair', () => {
+    const names = ['coinbase', 'gemini', 'kraken']
+    const pairs = ['ETH-USD', 'ETH-BRL']
+    const medians = createMedians(
+      { logger: new RecordingLogger(), getExchangeNames: () => names, areChosenByPair: true },
+      { pairs, maxDeviation: MAX_DEVIATION },
+    )
+    for (const timeMs of [0, HOUR_MS]) {
+      for (const pair of pairs) {
+        const getResult = (name: string) =>
+          name === 'kraken' && pair === 'ETH-BRL' ? { pair, reason: 'no price' } : createObservation(pair, '1', timeMs)
+        medians.combine(pair, new Map(names.map((name) => [name, getResult(name)])))
+      }
+    }
+    assert.match(medians.getExclusionWarnings().join(), /kraken .* of ETH-BRL /)
+  })
+
+  it('causes no warning if it closes a little earlier than the others for the weekend, and opens later', async () => {
+    const { coinbase, gemini, kraken, runRounds } = createSources()
+    kraken.always = failWith()
+    await runRounds(2)
+    coinbase.always = gemini.always = failWith()
+    assert.deepEqual(await runRounds(288), [])
+    coinbase.always = gemini.always = returnPrices()
+    assert.deepEqual(await runRounds(2), [])
+  })
+
+  it('keeps its warning while another exchange fails too', async () => {
+    const { gemini, kraken, runRounds } = createSources()
+    kraken.always = failWith()
+    await runRounds(7)
+    gemini.next(failWith())
+    assert.equal((await runRounds(1)).length, 1)
+    assert.equal((await runRounds(1)).length, 1)
+  })
+})
