@@ -156,7 +156,9 @@ describe('verifying signed days', () => {
     const signed = DAYS.filter((day) => day !== getDay(5))
     const { pair, round } = late.attestation.statement
     const leftOutRounds = [{ pair, round, ids: [late.attestation.id], startMs: round * INTERVAL_MS, hasPrice: true }]
-    assert.deepEqual(networks, [{ network: NETWORK, signed, unsigned: [getDay(5)], lateRows: 1, leftOutRounds }])
+    assert.deepEqual(networks, [
+      { network: NETWORK, signed, compared: signed, unsigned: [getDay(5)], lateRows: 1, leftOutRounds },
+    ])
   })
 
   it('reports the rounds whose rows were deleted, added, replaced, changed or hidden', async (t) => {
