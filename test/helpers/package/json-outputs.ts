@@ -44,7 +44,7 @@ const OUTPUTS: Readonly<Record<string, readonly string[]>> = {
     `${COMMANDS}/read/prices-filled.ts#createComputedRoundRow`,
   ],
   prove: ['src/addons/receipts/commands/prove.ts#createProof'],
-  resync: [`${COMMANDS}/maintain/resync.ts`],
+  resync: [`${COMMANDS}/maintain/resync-report.ts`],
   sources: [`${COMMANDS}/monitor/sources.ts`],
   value: ['src/addons/payments/commands/value.ts'],
   'value (check)': ['src/addons/payments/commands/value-check.ts'],

@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { listResyncProblems, toResyncJson, summarizeResync } from '../../../src/cli/commands/maintain/resync.ts'
+import {
+  listResyncProblems,
+  sortResyncFindings,
+  summarizeResync,
+  toResyncJson,
+} from '../../../src/cli/commands/maintain/resync-report.ts'
 import type { PeerResult, ResyncReport } from '../../../src/node/resync.ts'
+import type { DayNumber } from '../../../src/protocol/days/day-record.ts'
 
 function report(peers: Readonly<Record<string, Partial<PeerResult>>>): ResyncReport {
   const none = {
@@ -16,6 +22,8 @@ function report(peers: Readonly<Record<string, Partial<PeerResult>>>): ResyncRep
   return {
     peers: new Map(Object.entries(peers).map(([peerId, peer]) => [peerId, { ...none, ...peer }])),
     history: { rows: 5_678, days: 12 },
+    network: 'test-network',
+    incompleteDays: [],
     hasVersions: false,
   }
 }
@@ -38,7 +46,7 @@ describe('the resync report', () => {
     assert.match(interrupted ?? '', /^syncing with peer b stopped \(timeout\)/)
     assert.deepEqual(others, [])
     assert.match(summarizeResync(result), /^no rows .* 1 other node$/)
-    assert.deepEqual(toResyncJson(result)['peers'], [
+    assert.deepEqual(toResyncJson(result, [])['peers'], [
       { peer: 'a', outcome: 'lied', reason: 'bad-signature', rows: 0, leftOut: 0, refused: 0 },
       { peer: 'b', outcome: 'stopped', reason: 'timeout', rows: 0, leftOut: 0, refused: 0 },
       { peer: 'c', outcome: 'same', rows: 0, leftOut: 0, refused: 0 },
@@ -49,6 +57,22 @@ describe('the resync report', () => {
     const problems = listResyncProblems(report({ a: { outcome: 'stopped', reason: 'postponed' } }))
     assert.match(problems.join(), /start the node/)
     assert.doesNotMatch(problems.join(), /again/)
+  })
+
+  it('names signed days that no peer serves, and fails only if they were asked for', () => {
+    const result = { ...report({ a: {} }), incompleteDays: [20_089, 20_090, 20_091, 20_100] as DayNumber[] }
+    const { problems, notes } = sortResyncFindings(result, { hasStartDate: false })
+    assert.deepEqual(problems, [])
+    assert.match(notes.join(), /4 signed days \(2025-01-01 to 2025-01-03 and 2025-01-12\).* won't help/)
+    assert.deepEqual(sortResyncFindings(result, { hasStartDate: true }), { problems: notes, notes: [] })
+    assert.deepEqual(sortResyncFindings(report({ a: {} }), { hasStartDate: true }), { problems: [], notes: [] })
+  })
+
+  it("doesn't discourage another run if a peer may still have the missing days", () => {
+    for (const peers of [{}, { a: {}, b: { outcome: 'stopped', reason: 'timeout' } }] as const) {
+      const result = { ...report(peers), incompleteDays: [20_089] as DayNumber[] }
+      assert.match(sortResyncFindings(result, { hasStartDate: false }).notes.join(), /\(2025-01-01\)$/)
+    }
   })
 
   it('counts omitted statements once if several peers have them', () => {

@@ -5,6 +5,7 @@ import { type TestContext, describe, it } from 'node:test'
 import { generateKeyPair } from '@libp2p/crypto/keys'
 import { peerIdFromPrivateKey } from '@libp2p/peer-id'
 import { Client } from 'pg'
+import { getDayRounds } from '../../../../../src/agreements/days/open-days.ts'
 import type { PriceRow } from '../../../../../src/core/consensus/price-rows.ts'
 import { NodeDisk } from '../../../../../src/db/disk/node-disk.ts'
 import { PostgresPriceHistory } from '../../../../../src/db/read/price-history.ts'
@@ -12,6 +13,7 @@ import { systemClock } from '../../../../../src/lib/clock.ts'
 import { DAY_MS } from '../../../../../src/lib/time.ts'
 import { stripPeerId } from '../../../../../src/p2p/peers/addresses.ts'
 import { MAX_KNOWN_PEERS } from '../../../../../src/p2p/peers/known-peers.ts'
+import type { DayNumber } from '../../../../../src/protocol/days/day-record.ts'
 import { type UtcDay, type HistoryRange, type PriceHistory } from '../../../../../src/protocol/history.ts'
 import { type TestDatabase, createTestDatabase } from '../../../../helpers/db/postgres.ts'
 import { readHistoryRoot } from '../../../../helpers/db/price-history-contract.ts'
@@ -21,6 +23,7 @@ import { defer } from '../../../../helpers/defer.ts'
 import { RecordingCounters, RecordingLogger } from '../../../../helpers/recorders.ts'
 import { type CliResult, runCli, spawnCli } from '../../../../helpers/cli/run-cli.ts'
 import { NodeNetwork } from '../../../../helpers/cluster/running-node.ts'
+import { signDay } from '../../../../helpers/protocol/signed-days.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, dave, price } from '../../../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
 
@@ -82,6 +85,29 @@ async function blockTable({ url }: TestDatabase): Promise<() => Promise<void>> {
 }
 
 describe('gossip-price resync', { timeout: 300_000 }, () => {
+  it('names a signed day that no node serves, and fails only if --from includes it', async (t) => {
+    const { resync } = await createNetwork(t)
+    const database = await createTestDatabase(t)
+    const table = openPriceTable(database)
+    const { id, statement } = priceRow({ observedAt: OBSERVED_AT - DAY_MS }).attestation
+    const day = Math.floor(statement.observedAt / DAY_MS) as DayNumber
+    const contents = [{ pair: statement.pair, round: statement.round, ids: [id] }]
+    await table.days.saveDay(signDay(day, contents), getDayRounds(day, table.options))
+    const env = { GP_DATABASEURL: database.url }
+
+    const whole = await resync([], env)
+    assert.equal(whole.exitCode, 0, whole.stderr)
+    assert.match(whole.stderr, /1 signed day \(2024-12-31\).* won't help/)
+
+    const asked = await resync(['--from', '2024-12-31', '--json'], env)
+    assert.equal(asked.exitCode, 1)
+    assert.match(JSON.parse(asked.stdout).troubles.join(), /2024-12-31/)
+
+    const later = await resync(['--from', '2025-01-01'], env)
+    assert.equal(later.exitCode, 0, later.stderr)
+    assert.doesNotMatch(later.stderr, /2024-12-31/)
+  })
+
   it('copies the history of other nodes into a database', async (t) => {
     const { full, resync, environment } = await createNetwork(t)
 
