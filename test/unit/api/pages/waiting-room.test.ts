@@ -16,6 +16,7 @@ it('the waiting room shows the founder the command that adds the connected nodes
   const requests = [other, third].map((signer, at) => ({ signer, name: `node ${at}`, requestedAt: 0 }))
   const page = renderWaitingRoomPage({ ...founder, requests })
   assert.ok(page.includes(`gossip-price members add ${other.slice(0, 10)} ${third.slice(0, 10)}</pre>`))
+  assert.match(page, /confirm each address with its owner[^]*gossip-price members add/)
   assert.match(renderWaitingRoomPage({ ...founder, requests: requests.slice(0, 1) }), /1 more member must ask/)
   assert.doesNotMatch(
     renderWaitingRoomPage({ ...founder, requests, current: undefined }),

@@ -123,6 +123,7 @@ describe('the member list', () => {
     const text = formatListing({ requests, online: ADDRESSES.slice(4) })
     const [gone, one, another] = ADDRESSES.slice(3).map((address) => address.slice(0, 10))
     assert.match(text, new RegExp(`members add ${one} ${another} NAME\n.*members dismiss ${gone}\n`))
+    assert.match(text, /confirm\s+each\s+address[^]*gossip-price members add/)
   })
 
   it('keeps the command that adds all nodes on one line, even in a narrow terminal', () => {
