@@ -9,7 +9,7 @@ import { NO_DECISIONS } from '../../../../src/agreements/members/local-decisions
 import { addStarts } from '../../../../src/agreements/members/signed-starts.ts'
 import type { PriceRow } from '../../../../src/core/consensus/price-rows.ts'
 import { NodeDisk } from '../../../../src/db/disk/node-disk.ts'
-import { DAY_MS } from '../../../../src/lib/time.ts'
+import { DAY_MS, HOUR_MS, MINUTE_MS } from '../../../../src/lib/time.ts'
 import { toStoredDayJson } from '../../../../src/protocol/days/day-json.ts'
 import type { DayNumber } from '../../../../src/protocol/days/day-record.ts'
 import { createConfiguredVersion } from '../../../../src/protocol/members/network-version.ts'
@@ -135,14 +135,23 @@ it('a real node restores a day from before the first version that was signed und
 
 describe('a real node does not sign a day', () => {
   it('while one of its rows waits for the database', async (t) => {
-    const { database, network, yesterday, createRow, useDisk, start, hasRecord, listSignedDays } = await setUp(t)
+    const { database, table, network, yesterday, createRow, useDisk, start, hasRecord } = await setUp(t)
     const row = createRow({ roundsAfterNoon: 1 })
     useDisk((disk) => disk.pendingRows.write({ keep: [row], release: [], reject: new Map() }))
     await database.query(`ALTER TABLE prices ADD CONSTRAINT refuse CHECK (id <> '${row.attestation.id}')`)
     const node = await start()
     const isWaiting = () => node.line('warn', /cannot sign days/) !== undefined
     await network.until(async () => isWaiting() || (await hasRecord(yesterday)), 'the node has tried to sign the day')
-    assert.deepEqual(await listSignedDays(node), [])
+    // The first attempt may have failed for another reason, so the node gets the time for several more.
+    const endMs = network.clock.now().wallMs + 3 * MINUTE_MS
+    await network.until(() => network.clock.now().wallMs >= endMs, 'three minutes have passed')
+    assert.equal(await hasRecord(yesterday), false)
+
+    await database.query('ALTER TABLE prices DROP CONSTRAINT refuse')
+    // A rejected row is retried only rarely.
+    network.clock.compute(HOUR_MS)
+    await network.until(() => hasRecord(yesterday), 'the day is signed')
+    assert.ok(JSON.stringify(await table.days.readStoredDays([yesterday])).includes(row.attestation.id))
   })
 
   it('that ended before its existing key got a new disk', async (t) => {

@@ -155,6 +155,13 @@ describe('decoding a message about days', () => {
     assert.deepEqual([complete, incomplete, recover.mock.callCount()], [[], [], 0])
   })
 
+  it('does not verify the confirmations of non-signers', async (t) => {
+    const recover = t.mock.fn()
+    const bytes = encodeDaysMessage({ ...EMPTY, confirmations: [confirm(bob)] })
+    const { confirmations } = await decode(bytes, { curve: { recover }, isCurrentSigner: () => false })
+    assert.deepEqual([confirmations, recover.mock.callCount()], [[], 0])
+  })
+
   it('refuses a record with too many pairs before it verifies a signature', async (t) => {
     const recover = t.mock.fn()
     const record = { ...SIGNED_DAY.record, closes: repeat(MAX_CLOSES + 1, ID) }

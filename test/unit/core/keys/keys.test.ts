@@ -101,6 +101,13 @@ describe('a private key', () => {
     assert.notEqual(generatePrivateKey().address, generatePrivateKey().address)
   })
 
+  it('is random in every bit', () => {
+    // A bit is the same in 64 random keys with a probability of 2^-63.
+    const keys = Array.from({ length: 64 }, () => BigInt(toHex(generatePrivateKey().privateKey.reveal())))
+    const varyingBits = keys.reduce((bits, key) => bits | (key ^ (keys[0] ?? 0n)), 0n)
+    assert.equal(varyingBits, 2n ** 256n - 1n)
+  })
+
   it('is printed as [redacted]', () => {
     const { privateKey } = generatePrivateKey()
     const printed = [String(privateKey), JSON.stringify({ privateKey }), inspect({ privateKey }, { showHidden: true })]
@@ -134,6 +141,18 @@ function toUpperCase(_: string, value: unknown): unknown {
 }
 
 describe('a keystore', () => {
+  it('that is really a raw private key is refused without showing any of it', async () => {
+    const { privateKey } = TEST_VECTOR
+    const digits = privateKey.slice(2)
+    for (const text of [privateKey, digits, `"${privateKey}"`, `{"privateKey":"${privateKey}"}`]) {
+      await assert.rejects(open(text), (error) => {
+        assert.ok(error instanceof KeyError)
+        assert.doesNotMatch(inspect(error), new RegExp(`${digits.slice(0, 6)}|${digits.slice(-6)}`))
+        return true
+      })
+    }
+  })
+
   it('from the specification can be opened without an address field', async () => {
     const { password, pbkdf2, privateKey } = TEST_VECTOR
     const opened = await decryptKeystore(JSON.stringify(pbkdf2), password, 'x')

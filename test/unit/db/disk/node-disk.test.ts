@@ -224,6 +224,15 @@ describe('deleting old rounds from the signing history', () => {
     assert.equal(history.getLowWaterMark(statement({ pair: 'LTC-USD' })), -1)
   })
 
+  it('keeps the low-water marks of two proposers of the same pair', () => {
+    const { history } = openHistory()
+    const ofCarol = attest(statement({ observedAt: OBSERVED_AT + INTERVAL_MS, proposer: carol.address }), carol, bob)
+    history.record([attestLater(0), ofCarol])
+    history.forgetBefore(proposed.network, attestLater(5).statement.round)
+    assert.equal(history.getLowWaterMark(attestLater(0).statement), attestLater(0).statement.round)
+    assert.equal(history.getLowWaterMark(ofCarol.statement), ofCarol.statement.round)
+  })
+
   it('never lowers a low-water mark, which is kept after a restart', () => {
     const { disk, history } = openHistory()
     history.record([attestLater(3)])
