@@ -5,6 +5,7 @@ export const UNLISTED_KEY_SECTION = '"If a key is unlisted" in docs/setting-chan
 export const MERGE_BACKUP_SECTION = '"Merge a backup" in docs/database-backups.md'
 export const MISSING_CHANGES_SECTION = '"If signed changes are missing" in docs/backup-details.md'
 export const CLONED_NODE_SECTION = '"If a node was cloned" in docs/data-directory.md'
+export const CORRUPT_POSTGRES_SECTION = '"If the embedded Postgres is corrupt" in docs/data-directory.md'
 export const INVALID_ROWS_SECTION = '"Delete invalid rows" in docs/audit-database.md'
 export const REUSED_NAME_SECTION = '"If a network name was reused" in docs/audit-database.md'
 

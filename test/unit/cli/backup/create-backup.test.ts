@@ -99,6 +99,12 @@ describe('a backup', () => {
     }
   })
 
+  it("is written although another program has left files in Postgres's directory for tablespaces", async (t) => {
+    const saved = { ...NODE_FILES, 'postgres/data/pg_tblspc/.DS_Store': '', 'postgres/data/pg_tblspc/1.keep': '' }
+    const { tar } = await backUp(await createFiles(t, saved))
+    assert.deepEqual(await unpackWithTar(t, tar), saved)
+  })
+
   it('fails if Postgres has crashed, is starting, or has a tablespace', async (t) => {
     const crashed = await createFiles(t, { ...NODE_FILES, 'postgres/data/postmaster.pid': '0' })
     await assert.rejects(backUp(crashed), { code: 'postgres-unavailable' })

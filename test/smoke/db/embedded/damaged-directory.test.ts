@@ -1,0 +1,83 @@
+import assert from 'node:assert/strict'
+import { readFile, readdir, rm, rmdir, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import process from 'node:process'
+import { describe, it } from 'node:test'
+import { restoreEmptyDirectories } from '../../../../src/db/embedded/copied-data.ts'
+import { getServerPaths } from '../../../../src/db/embedded/data-directory.ts'
+import type { ServerUser } from '../../../../src/db/embedded/server-user.ts'
+import {
+  createPreparedDirectory,
+  readServerPid,
+  waitForServersToExit,
+  start,
+  temporaryDirectory,
+} from '../../../helpers/db/embedded-servers.ts'
+import { query } from '../../../helpers/db/postgres-server.ts'
+
+async function removeEmptyDirectories(directory: string): Promise<void> {
+  for (const entry of await readdir(directory, { withFileTypes: true })) {
+    if (entry.isDirectory()) await removeEmptyDirectories(join(directory, entry.name))
+  }
+  if ((await readdir(directory)).length === 0) await rmdir(directory)
+}
+
+describe('the embedded Postgres', () => {
+  it('starts from a copy without empty directories, with a file for its pipe and NUL bytes for its pid', async (t) => {
+    const { directory, data, lease } = getServerPaths(await createPreparedDirectory(t))
+    // A backup of a running server has no files here.
+    await rm(join(data, 'pg_subtrans'), { recursive: true })
+    await removeEmptyDirectories(data)
+    await rm(lease, { force: true })
+    await writeFile(lease, '')
+    await writeFile(join(data, 'postmaster.pid'), Buffer.alloc(100))
+
+    const { url } = await start(t, directory)
+    await query(url, 'CHECKPOINT')
+  })
+
+  it('recovers from a crash although there is a placeholder among its tablespaces', async (t) => {
+    const { directory, data } = getServerPaths(await createPreparedDirectory(t))
+    const crashed = await start(t, directory)
+    await writeFile(join(data, 'pg_tblspc', '.keep'), '')
+    // After this signal, Postgres exits without a checkpoint.
+    process.kill(await readServerPid(directory), 'SIGQUIT')
+    await crashed.stop()
+    await waitForServersToExit(directory)
+    await start(t, directory)
+  })
+
+  it('does not start a second server if the pid file of a running one has been emptied', async (t) => {
+    const { directory, data } = getServerPaths(await createPreparedDirectory(t))
+    await start(t, directory)
+    const pidFile = join(data, 'postmaster.pid')
+    const intact = await readFile(pidFile)
+    await writeFile(pidFile, '')
+    try {
+      await assert.rejects(start(t, directory), { code: 'start-failed' })
+      assert.equal(await readFile(pidFile, 'utf8'), '')
+    } finally {
+      await writeFile(pidFile, intact)
+    }
+  })
+
+  it('names the remedy for an empty PG_VERSION and a missing postgresql.conf', async (t) => {
+    const { directory, data } = getServerPaths(await createPreparedDirectory(t))
+    await writeFile(join(data, 'PG_VERSION'), '')
+    await rm(join(data, 'postgresql.conf'))
+    await assert.rejects(start(t, directory), { code: 'cannot-run', message: /echo 18 > .*PG_VERSION/ })
+
+    await writeFile(join(data, 'PG_VERSION'), '18\n')
+    await assert.rejects(start(t, directory), { code: 'start-failed', message: /^(?![^]*corrupt)[^]*empty file/ })
+
+    await writeFile(join(data, 'postgresql.conf'), '')
+    await start(t, directory)
+  })
+
+  it('creates no directories in the mount point of a missing disk', async (t) => {
+    const data = await temporaryDirectory(t)
+    const user: ServerUser = { owner: undefined, wrapCommand: (file, args) => [file, [...args], {}] }
+    await restoreEmptyDirectories({ ...getServerPaths(data), data }, user)
+    assert.deepEqual(await readdir(data), [])
+  })
+})
