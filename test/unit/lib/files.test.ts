@@ -3,7 +3,8 @@ import { chmod, mkdir, readFile, readdir, stat, writeFile } from 'node:fs/promis
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { getErrorCode } from '../../../src/lib/errors.ts'
-import { ignoreMissingFile, writeFileAtomically } from '../../../src/lib/files.ts'
+import { ignoreMissingFile, syncDirectoryBlocking, syncToDisk, writeFileAtomically } from '../../../src/lib/files.ts'
+import { mockFlushes } from '../../helpers/lib/flushes.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 
 const OWNER_ONLY = 0o600
@@ -41,5 +42,24 @@ describe('writeFileAtomically and ignoreMissingFile', () => {
     await writeFileAtomically(join(directory, 'file'), '')
     assert.equal(await readFile(join(directory, 'file', 'below')).catch(ignoreMissingFile), undefined)
     await assert.rejects(readFile(directory).catch(ignoreMissingFile), (error) => getErrorCode(error) === 'EISDIR')
+  })
+})
+
+describe('flushing', () => {
+  it('may be unsupported for a directory, but not for a file', async (t) => {
+    const directory = await temporaryDirectory(t)
+    const file = join(directory, 'note')
+    await writeFile(file, '')
+    await mockFlushes(t, { directory: 'EINVAL', file: 'EINVAL' })
+    await syncToDisk(directory)
+    syncDirectoryBlocking(directory)
+    await assert.rejects(syncToDisk(file), { code: 'EINVAL' })
+  })
+
+  it('a directory reports a failing disk', async (t) => {
+    const directory = await temporaryDirectory(t)
+    await mockFlushes(t, { directory: 'EIO' })
+    await assert.rejects(syncToDisk(directory), { code: 'EIO' })
+    assert.throws(() => syncDirectoryBlocking(directory), { code: 'EIO' })
   })
 })
