@@ -463,3 +463,20 @@ describe('signing key', () => {
     assert.ok(!printed.includes(toHex(key.privateKey.reveal()).slice(2)))
   })
 })
+
+it("a damaged key's error suggests restore only if the key is in the data directory", async (t) => {
+  const directory = await temporaryDirectory(t)
+  const files = getKeyFiles(directory)
+  await loadSigningKey({ kind: 'data-dir', directory }, logger)
+
+  for (const [file, content] of [
+    [files.passwordFile, 'other'],
+    [files.file, ''],
+    [files.file, '\0'.repeat(99)],
+  ] as const) {
+    await writeFile(file, content)
+    const expected = { name: 'KeyError', message: /--replace key/ }
+    await assert.rejects(loadSigningKey({ kind: 'data-dir', directory }, logger), expected)
+    await assert.rejects(loadSigningKey({ kind: 'key-file', ...files }, logger), { message: /^(?!.*--replace)/ })
+  }
+})

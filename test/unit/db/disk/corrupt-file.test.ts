@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { type TestContext, describe, it } from 'node:test'
 import { NodeDisk } from '../../../../src/db/disk/node-disk.ts'
-import { SqliteDatabase, lockFile } from '../../../../src/db/disk/sqlite.ts'
+import { SqliteDatabase, lockFile, toNodeDiskError } from '../../../../src/db/disk/sqlite.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { defer } from '../../../helpers/defer.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
@@ -68,4 +68,26 @@ it('a corrupt lock file must be moved away, because no restart replaces it', asy
   const file = join(await temporaryDirectory(t), 'node.lock')
   writeFileSync(file, 'x'.repeat(PAGE_BYTES))
   assert.throws(() => lockFile(file), { code: 'corrupt', message: /move the file/ })
+})
+
+it('a damaged header of node.sqlite leads to the steps for deleting the file', async (t) => {
+  const directory = await temporaryDirectory(t)
+  const components = { clock: new ManualClock(), logger: new RecordingLogger() }
+  const disk = new NodeDisk(components, { directory })
+  disk.close()
+  const intact = readFileSync(disk.file)
+
+  // These are the last byte of SQLite's schema format, and the last byte of our schema version.
+  for (const [offset, value] of [
+    [47, 255],
+    [63, 0],
+  ] as const) {
+    writeFileSync(disk.file, intact.with(offset, value))
+    assert.throws(() => new NodeDisk(components, { directory }), { code: 'unusable', message: /Delete `node\.sqlite`/ })
+  }
+})
+
+it('an I/O error mentions the restart that a disk needs after it was disconnected', async (t) => {
+  const error = Object.assign(new Error('disk I/O error'), { errcode: 778 })
+  assert.match(toNodeDiskError(error, await createDatabaseFile(t)).message, /disconnected.*restart/)
 })

@@ -52,6 +52,17 @@ describe('loadPeerKey', () => {
     }
   })
 
+  it('rejects a file in which the private or the public key is damaged', async () => {
+    const intact = privateKeyToProtobuf(await loadPeerKey(dataDir, logger))
+    for (const position of [10, 50]) {
+      await writeFile(
+        join(dataDir, 'peer-key'),
+        intact.map((byte, index) => (index === position ? byte ^ 1 : byte)),
+      )
+      await assertRejects(/peer-key is damaged.* backup, or move it/)
+    }
+  })
+
   it('rejects a key that is not of type Ed25519', async () => {
     await writeFile(join(dataDir, 'peer-key'), privateKeyToProtobuf(await generateKeyPair('secp256k1')))
     await assertRejects(/peer-key .* secp256k1, not Ed25519/)
