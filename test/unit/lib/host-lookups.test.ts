@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import nodeDns from 'node:dns'
 import { type TestContext, describe, it } from 'node:test'
 import { HostLookups, MAX_HOSTS, SLOW_LOOKUP_MS } from '../../../src/lib/host-lookups.ts'
 import { HOUR_MS, MINUTE_MS } from '../../../src/lib/time.ts'
@@ -72,6 +73,20 @@ describe('host lookups', () => {
     await lookUpIn(0, '127.0.0.1')
     for (const error of ['ENOTFOUND', 'EAI_AGAIN'].map(createLookupError)) assert.equal(await lookUpIn(0, error), error)
   })
+
+  for (const code of ['EAI_AGAIN', 'EAI_FAIL']) {
+    it(`treat a name without a dot as unknown after ${code}, because its container may have stopped`, async (t) => {
+      const addresses = [{ address: '127.0.0.1', family: 4 }]
+      let error: Error | null = null
+      t.mock.method(nodeDns, 'lookup', (_host: string, _options: unknown, callback: (...result: unknown[]) => void) =>
+        callback(error, addresses),
+      )
+      const lookups = new HostLookups(new ManualClock())
+      assert.deepEqual(await lookups.getAddresses('postgres', {}), addresses)
+      error = createLookupError(code)
+      await assert.rejects(lookups.getAddresses('postgres', {}), { code: 'ENOTFOUND' })
+    })
+  }
 
   it('warn every ten minutes while the name servers fail, without the name, which may be a secret', async (t) => {
     const { clock, lookups, lookUpIn } = setUp(t)
