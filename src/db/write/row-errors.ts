@@ -2,6 +2,7 @@ import { DatabaseError } from 'pg'
 import type { WriteResult } from '../../core/consensus/price-rows.ts'
 import { INVALID_ROWS_SECTION } from '../../lib/manual-links.ts'
 import type { StatementId } from '../../protocol/statement.ts'
+import { DAMAGED_FILES_ADVICE, isDamagedFileError } from '../connection/damaged-files.ts'
 import { SQL_STATE, isServerFailure } from '../connection/sql-state.ts'
 
 /** The CHECK constraints that our migrations put on `prices` and `equivocations`. A row that violates one can never be stored. */
@@ -54,6 +55,14 @@ export function classifyRowError(error: DatabaseError, database: string): WriteR
       `${database} rejects rows, because the default of ${table}.created_time was dropped. Run \`gossip-price migrate\` as the ` +
       'owner of the tables. The pending rows will then be written automatically.'
     return { kind: 'deferred', reason }
+  }
+
+  // Our own triggers read other tables, so that is where damage may show first.
+  if (isDamagedFileError(code ?? '', message)) {
+    return {
+      kind: 'deferred',
+      reason: `A table or index in ${database} is damaged: ${message}. ${DAMAGED_FILES_ADVICE}`,
+    }
   }
 
   // The last line of the call stack is the outermost function, which is the trigger.
