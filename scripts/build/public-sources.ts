@@ -21,6 +21,7 @@ const PYTHON_FILES: readonly string[] = [
   '__init__.py',
   '_day_files.py',
   '_day_records.py',
+  '_deleted_days.py',
   '_eip712.py',
   '_errors.py',
   '_event_stream.py',

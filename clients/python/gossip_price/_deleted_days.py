@@ -1,0 +1,52 @@
+"""Detects that a period begins with deleted days.
+
+A node that has deleted old days, or has never copied them, returns no rows for them and no error. But its index still
+lists their signed records, which is how the client notices.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from ._known_rounds import KnownRounds, read_rounds
+from ._settings import ignore
+from ._types import Price, PriceError
+
+
+def read_period(known: KnownRounds, rounds: range) -> tuple[list[Price], PriceError | None]:
+    """Returns the prices of the rounds, and an error if they start late because no node has an earlier signed day.
+
+    :raises PriceError: in the same cases as `read_rounds`
+    """
+    proven_days = known.proven_days
+    prices, error = _check_start(known, rounds, _read(known, rounds, known.settings.on_progress))
+    if error is None or not proven_days.has_unreachable_nodes:
+        return prices, error
+
+    # An archive may only have been slower than the node.
+    proven_days.retry_unreachable_nodes(proven_days.get_ended_days(rounds))
+    return _check_start(known, rounds, _read(known, rounds))
+
+
+def _read(known: KnownRounds, rounds: range, on_progress: Callable[[float], None] = ignore) -> list[Price]:
+    return read_rounds(known, rounds.start, rounds.stop - 1, on_progress)
+
+
+def _check_start(known: KnownRounds, rounds: range, prices: list[Price]) -> tuple[list[Price], PriceError | None]:
+    unpriced_rounds = range(rounds.start, prices[0].round if prices else rounds.stop)
+    if not unpriced_rounds:
+        return prices, None
+
+    count_before = len(known.proven_days.get_prices(unpriced_rounds))
+    day = known.proven_days.find_deleted_day(unpriced_rounds)
+    if day is not None:
+        message = (
+            f"no node has all prices of the signed day {day}, which may have been deleted: "
+            "add an archive to the nodes, or choose a later time"
+        )
+        return prices, PriceError("no-price", message, known.proven_days.problems)
+
+    # A node may have served the day only now.
+    if len(known.proven_days.get_prices(unpriced_rounds)) > count_before:
+        return _check_start(known, rounds, _read(known, rounds))
+    return prices, None
