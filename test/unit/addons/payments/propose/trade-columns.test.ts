@@ -89,3 +89,28 @@ describe('an amount of ether causes no question about its asset', () => {
     assert.equal(await readOutcomes(table, { amount: 'Amount', sent: 'all' }), '-0.2525')
   })
 })
+
+describe("a shop's items and quantities", () => {
+  it('cause only the question about the amount', async () => {
+    const table = 'Date,Item,Qty,Price,Total,Currency\n@1,Mug,3,0.01,0.03,ETH\n@2,Sticker,3000,0.0001,0.3,ETH'
+    assert.deepEqual(await listChoices(table), ['amount: Qty,Total,Price'])
+    assert.equal(await readOutcomes(table, { amount: 'Total' }), '0.03, 0.3')
+  })
+})
+
+describe("a column with the symbol of the chain's own coin", () => {
+  it('causes a question if another column names the token', async () => {
+    const table = 'Date,Token,Amount,Chain symbol\n@1,USDC,40.5,ETH'
+    assert.deepEqual(await listChoices(table), ['asset: Token,Chain symbol'])
+    assert.equal(await readOutcomes(`${table}\n@2,ETH,1.5,ETH`, { asset: 'Token' }), 'other-asset, 1.5')
+  })
+
+  it('causes that question even if it is closer to the amounts', async () => {
+    const table = 'Token,Date,Amount,Chain symbol\nUSDC,@1,40.5,ETH\nETH,@2,1.5,ETH'
+    assert.deepEqual(await listChoices(table), ['asset: Token,Chain symbol'])
+  })
+
+  it('is the asset column if there is no other', async () => {
+    assert.equal(await readOutcomes('Date,Amount,Chain symbol\n@1,1.5,ETH\n@2,2.5,SOL'), '1.5, other-asset')
+  })
+})
