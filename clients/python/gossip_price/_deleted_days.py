@@ -33,20 +33,33 @@ def _read(known: KnownRounds, rounds: range, on_progress: Callable[[float], None
 
 
 def _check_start(known: KnownRounds, rounds: range, prices: list[Price]) -> tuple[list[Price], PriceError | None]:
-    unpriced_rounds = range(rounds.start, prices[0].round if prices else rounds.stop)
-    if not unpriced_rounds:
-        return prices, None
+    proven_days = known.proven_days
+    for unpriced in reversed(_list_unpriced_ranges(known, rounds, prices)):
+        count_before = len(proven_days.get_prices(unpriced))
+        day = proven_days.find_deleted_day(unpriced)
+        if day is not None:
+            message = (
+                f"no node has all prices of the signed day {day}, which may have been deleted: "
+                "add an archive to the nodes, or choose a later time"
+            )
+            return prices, PriceError("no-price", message, proven_days.problems)
 
-    count_before = len(known.proven_days.get_prices(unpriced_rounds))
-    day = known.proven_days.find_deleted_day(unpriced_rounds)
-    if day is not None:
-        message = (
-            f"no node has all prices of the signed day {day}, which may have been deleted: "
-            "add an archive to the nodes, or choose a later time"
-        )
-        return prices, PriceError("no-price", message, known.proven_days.problems)
-
-    # A node may have served the day only now.
-    if len(known.proven_days.get_prices(unpriced_rounds)) > count_before:
-        return _check_start(known, rounds, _read(known, rounds))
+        was_served_late = len(proven_days.get_prices(unpriced)) > count_before
+        if was_served_late:
+            return _check_start(known, rounds, _read(known, rounds))
     return prices, None
+
+
+def _list_unpriced_ranges(known: KnownRounds, rounds: range, prices: list[Price]) -> list[range]:
+    """Returns the rounds before the first price, and the empty days from there to the first price of a signed day.
+
+    Deleted days can follow a price, because old days that were never signed are kept.
+    """
+    first_round = prices[0].round if prices else rounds.stop
+    before_first_price = [range(rounds.start, first_round)] if first_round > rounds.start else []
+    if not prices:
+        return before_first_price
+
+    proven_prices = known.proven_days.get_prices(rounds)
+    last_round = proven_prices[0].round if proven_prices else min(rounds.stop - 1, known.newest_round)
+    return before_first_price + known.proven_days.list_empty_days(range(first_round, last_round + 1), prices)
