@@ -1,9 +1,11 @@
 import { createContract, decodeError, deployContract, type parseAbi } from 'micro-eth-signer/abi.js'
+import { RLP } from 'micro-eth-signer/core/rlp.js'
 import compiled from '../../../contracts/GossipPriceFeed.json' with { type: 'json' }
 import { ChainError } from '../../core/sources/chain/chain-client.ts'
 import { type Address, isAddress } from '../../protocol/address.ts'
 import { hashString } from '../../protocol/eip712.ts'
 import { type Hex, fromHex, toHex } from '../../protocol/hex.ts'
+import { keccak256 } from '../../protocol/keccak.ts'
 import type { Price } from '../../protocol/price.ts'
 import type { Round } from '../../protocol/statement.ts'
 import type { Chain } from './chain.ts'
@@ -157,6 +159,11 @@ export function encodeDeployment(feed: FeedConstants & FeedSigners): Hex {
     signers_: feed.signers,
     minimum_: BigInt(feed.minimum),
   }) as Hex
+}
+
+/** Returns the address of the contract that an account deploys with a nonce. */
+export function computeContractAddress(deployer: Address, nonce: bigint): Address {
+  return toHex(keccak256(RLP.encode([deployer, nonce])).subarray(-20)) as Address
 }
 
 /** Returns the custom error with which a feed reverted, such as `NoData()`, or undefined for any other failure. */

@@ -3,7 +3,8 @@ import { ChainError } from '../../core/sources/chain/chain-client.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { DAY_MS, HOUR_MS } from '../../lib/time.ts'
 import type { Address } from '../../protocol/address.ts'
-import { type Block, type Chain, QuantitySchema, formatBlockTag } from './chain.ts'
+import type { Chain } from './chain.ts'
+import { type Block, QuantitySchema, formatBlockTag } from './endpoints.ts'
 import { type FeedEvents, fetchFeedEvents } from './feed-events.ts'
 
 /** How far back the events are read at startup, so that a restart doesn't clear an alert. */

@@ -1,11 +1,12 @@
 import * as v from 'valibot'
-import { ChainError } from '../../core/sources/chain/chain-client.ts'
+import { ChainError, isQuantity } from '../../core/sources/chain/chain-client.ts'
 import type { Address } from '../../protocol/address.ts'
 import { hashString } from '../../protocol/eip712.ts'
-import { toHex } from '../../protocol/hex.ts'
+import { type Hex, toHex } from '../../protocol/hex.ts'
 import type { Price } from '../../protocol/price.ts'
 import type { Round } from '../../protocol/statement.ts'
-import { type Chain, QuantitySchema, formatBlockTag } from './chain.ts'
+import type { Chain } from './chain.ts'
+import { QuantitySchema, formatBlockTag } from './endpoints.ts'
 import type { FeedPrice, FeedSigners } from './feed-contract.ts'
 
 /** A price that a feed has accepted. */
@@ -32,13 +33,10 @@ const SIGNERS_CHANGED_TOPIC = toHex(hashString('SignersChanged(address[],uint256
 /** A feed stores a price's time, in milliseconds, in 48 bits. An event with a time of this size or more must be malformed. */
 const TIME_LIMIT_MS = 2 ** 48
 
-/**
- * The fields of an `eth_getLogs` entry. They are not all numbers, but `QuantitySchema` fits them all, because it only checks for a
- * hexadecimal string.
- */
+/** The fields of an `eth_getLogs` entry. Topics and hashes have 256 bits, so `QuantitySchema` fits them too. */
 const LogSchema = v.object({
   topics: v.array(QuantitySchema),
-  data: QuantitySchema,
+  data: v.custom<Hex>(isQuantity),
   transactionHash: QuantitySchema,
   blockNumber: QuantitySchema,
 })

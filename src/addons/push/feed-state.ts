@@ -5,9 +5,11 @@ import type { Clock } from '../../lib/clock.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { getClientOptions } from '../../lib/http/node-http.ts'
 import type { Err } from '../../lib/result.ts'
+import { HOUR_MS } from '../../lib/time.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { Account } from './account.ts'
-import type { Block, Chain } from './chain.ts'
+import type { Chain } from './chain.ts'
+import type { Block } from './endpoints.ts'
 import {
   type FeedConstants,
   FeedContract,
@@ -17,6 +19,7 @@ import {
 } from './feed-contract.ts'
 import { type FeedOptions, validateFeedOptions } from './feed-options.ts'
 import { fetchPriceSigners, type fetchVersions, type requestNode } from './node-requests.ts'
+import { formatOutsideText } from './outside-text.ts'
 import { PinnedNetwork, type SignerPeriod, areSameSigners } from './pinned-network.ts'
 import { getToleratedAgeMs } from './submission-window.ts'
 
@@ -35,7 +38,8 @@ export interface FeedComponents {
 const SIGNERS_REFRESH_MS = 240_000
 
 const SIGNERS_ADVICE =
-  "If the network's signers differ from the feed's, call setSigners. If any other setting differs, deploy a new feed"
+  "Ask the network's members for its signers and settings, because a node can misreport them. If the signers differ from " +
+  "the feed's, call setSigners. If any other setting differs, deploy a new feed"
 
 /**
  * What failed: polling the chain (`chain`), fetching the newest price (`nodes`), fetching the network's signed membership documents
@@ -82,6 +86,7 @@ export class FeedState {
   #signersReadAtMs: number | undefined
   /** The signers that were removed when the feed's list was last seen to change. */
   #removedSigners: readonly Address[] = []
+  #isRefreshingVersions = false
 
   constructor(components: FeedComponents, options: FeedOptions) {
     this.#components = components
@@ -166,7 +171,7 @@ export class FeedState {
 
       // Look for signers that the feed doesn't list. With `--pin`, that is unnecessary, because the network's members are known.
       if (price.id !== this.networkPrice?.id && this.network === undefined) {
-        const priceSigners = await fetchPriceSigners(nodes, price.id)
+        const priceSigners = await fetchPriceSigners(nodes, price.id, this.#components.requestNode)
         // If the request fails, the finding about the previous price still stands.
         this.unlistedSigners = (priceSigners ?? this.unlistedSigners).filter((signer) => !signers.includes(signer))
       }
@@ -179,12 +184,17 @@ export class FeedState {
   }
 
   async #refreshVersions(network: PinnedNetwork): Promise<void> {
+    // One node can make a refresh slow, and overlapping refreshes would then pile up.
+    if (this.#isRefreshingVersions) return
+    this.#isRefreshingVersions = true
     const failure = await network.refresh(this.options.nodes)
+    this.#isRefreshingVersions = false
     if (failure === undefined) this.problems.delete('versions')
     else this.recordProblem('versions', failure.error)
   }
 
-  #recordPriceError({ code, message }: PriceError, intervalMs: number): void {
+  #recordPriceError(error: PriceError, intervalMs: number): void {
+    const { code } = error
     // A feed only accepts prices that are younger than its submission window. If that window is short, one missed round makes the
     // newest price too old. That is not reported yet, because the feed only needs a price by its next heartbeat.
     const priceAgeMs = this.#components.clock.now().wallMs - (this.networkPrice?.time.getTime() ?? -Infinity)
@@ -196,6 +206,7 @@ export class FeedState {
     // The cached signer list may be the reason why a price fails verification.
     const hasFailedVerification = code === 'too-few-signers' || code === 'invalid'
     if (hasFailedVerification) this.#signersReadAtMs = undefined
+    const message = describePriceError(error)
     const needsAdvice = hasFailedVerification && this.network === undefined
     this.recordProblem('nodes', needsAdvice ? `${message}. ${SIGNERS_ADVICE}` : message)
   }
@@ -222,6 +233,7 @@ export class FeedState {
 
       const previous = this.storedPrice
       const current = await this.contract.readLatestPrice(block.tag)
+      if (current !== undefined) this.#assertPossibleRound(current, this.constants, block)
       if (previous !== undefined && (current?.round ?? -1) < previous.round) {
         logger.warn('a chain reorg removed a price from the feed', { round: previous.round })
       }
@@ -232,6 +244,14 @@ export class FeedState {
       if (!(error instanceof ChainError)) throw error
       this.recordProblem('chain', error.message)
       return false
+    }
+  }
+
+  /** A feed rejects prices from the future. If such a round were believed, no price would ever seem newer. */
+  #assertPossibleRound({ round }: FeedPrice, { intervalMs }: FeedConstants, block: Block): void {
+    const nowMs = Math.max(block.timeMs, this.#components.clock.now().wallMs)
+    if (round * intervalMs > nowMs + HOUR_MS) {
+      throw new ChainError(`the RPC endpoint reports that the feed stores round ${round}, which is in the future`)
     }
   }
 
@@ -267,4 +287,11 @@ export class FeedState {
     if (!this.shouldUpdateSigners) this.problems.delete('signers')
     return current
   }
+}
+
+/** Shortens each node's part of the message separately, so that one node can't crowd out the others. */
+function describePriceError({ message, problems }: PriceError): string {
+  let description = message
+  for (const problem of problems) description = description.replace(problem.message, formatOutsideText)
+  return description
 }

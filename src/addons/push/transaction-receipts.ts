@@ -1,5 +1,8 @@
-import { ChainError, isQuantity } from '../../core/sources/chain/chain-client.ts'
+import * as v from 'valibot'
+import { ChainError } from '../../core/sources/chain/chain-client.ts'
+import { isObject } from '../../lib/json.ts'
 import type { Chain } from './chain.ts'
+import { QuantitySchema } from './endpoints.ts'
 
 export type Receipt = Readonly<Record<string, unknown>>
 
@@ -21,8 +24,10 @@ export async function findExecutedAttempt<Attempt extends { readonly hash: strin
   let firstError: ChainError | undefined
   for (const attempt of attempts.toReversed()) {
     try {
-      const receipt = (await chain.call('eth_getTransactionReceipt', attempt.hash)) as Receipt | null
-      if (receipt !== null) return { executed: { ...attempt, receipt } }
+      const receipt = await chain.call('eth_getTransactionReceipt', attempt.hash)
+      if (receipt === null) continue
+      if (!isObject(receipt)) throw new ChainError('the RPC endpoint returned a malformed receipt')
+      return { executed: { ...attempt, receipt } }
     } catch (error) {
       if (!(error instanceof ChainError)) throw error
       // While geth builds its index, it responds with an error instead of null for a transaction that wasn't executed.
@@ -35,5 +40,5 @@ export async function findExecutedAttempt<Attempt extends { readonly hash: strin
 /** Returns a numeric field of a receipt, or 0 if the field is missing or malformed. */
 export function getQuantity(receipt: Receipt, field: string): bigint {
   const value = receipt[field]
-  return isQuantity(value) ? BigInt(value) : 0n
+  return v.is(QuantitySchema, value) ? BigInt(value) : 0n
 }

@@ -98,7 +98,7 @@ export interface TestPusher {
 /** A feed with its own options. */
 type FeedChoice = Partial<FeedOptions> & Pick<FeedOptions, 'feed'>
 
-interface PusherOptions extends Partial<FeedOptions> {
+export interface PusherOptions extends Partial<FeedOptions> {
   readonly key?: TestSigner
   /**
    * The account's balance in wei.
@@ -119,6 +119,8 @@ export class PushWorld {
   getPrice: (round: number) => Price = (round) => (3_000n * ETHER + BigInt(round)) as Price
   /** Returns who signs the price of a round. Rounds are numbered from the start of the test. */
   getSigners: (round: number) => readonly TestSigner[] = () => [alice, bob, carol]
+  /** Changes the newest price that the client returns, or throws the client's error. */
+  editPrice: (price: VerifiedPrice) => VerifiedPrice = (price) => price
   /** The signed versions that nodes serve. */
   versions: readonly SignedVersion[] = []
   /** The versions that a second node serves, if they differ. Empty while that node doesn't respond. */
@@ -185,7 +187,8 @@ export class PushWorld {
     const clients = servers.map(({ url }) => new ChainClient(new SecretValue(url), clock, { send: sendToRpcServer }))
     const chain = new Chain(clock, clients, chainId)
     const account = new Account<FeedPush>({ clock, chain }, key)
-    const latestPrice = async (_: string, trust: PriceOptions): Promise<VerifiedPrice> => this.#getNewestPrice(trust)
+    const latestPrice = async (_: string, trust: PriceOptions): Promise<VerifiedPrice> =>
+      this.editPrice(this.#getNewestPrice(trust))
     const fetchVersions = async (): Promise<readonly (readonly unknown[])[]> =>
       [this.versions, this.otherVersions ?? this.versions].map((versions) => versions.map(toSignedVersionJson))
     const nodes = this.nodes.map((_, index) => `${index}`)

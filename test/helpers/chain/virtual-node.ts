@@ -13,6 +13,8 @@ export class VirtualNode {
   isDown = false
   /** Changes what the node serves, to make it lag or lie. */
   edit: (rows: NodeRows) => NodeRows = (rows) => rows
+  /** The signatures with which it serves any single price. */
+  getSignatures: ((priceId: string) => unknown) | undefined
   readonly #getRows: () => NodeRows
 
   constructor(getRows: () => NodeRows) {
@@ -22,6 +24,7 @@ export class VirtualNode {
   respond(path: string): unknown {
     if (this.isDown) throw new NodeRequestError('request-failed', 'the node is down')
     const { pathname, searchParams } = new URL(path, 'http://node.invalid')
+    if (pathname.startsWith('/v1/prices/0x')) return { signatures: this.getSignatures?.(pathname.slice(-66)) }
     const { written, provisional } = this.edit(this.#getRows())
     if (pathname === '/v1/prices/provisional') return formatList(provisional)
     const fromMs = Date.parse(searchParams.get('from') ?? '2000-01-01')

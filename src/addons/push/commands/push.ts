@@ -65,8 +65,7 @@ async function runPush({ feeds: feedsFile, listen, ...feedFlags }: PushFlags): P
   const address = listen === '' ? undefined : parseListenAddress(listen)
   const { logLevel, logFormat } = readVariables('logLevel', 'logFormat')
   const logger = createProcessLogger({ level: logLevel, format: logFormat })
-  const readers = feedsFile === undefined ? [new FeedOptionReader(feedFlags)] : readFeedsFile(feedsFile, feedFlags)
-  const feeds = await Promise.all(readers.map((options) => readFeedConfig(options, logger)))
+  const feeds = await readFeedConfigs(feedsFile, feedFlags, logger)
 
   await runUntilStopped(logger, async ({ fail }) => {
     const { startPush } = await loadPushBundle()
@@ -74,6 +73,16 @@ async function runPush({ feeds: feedsFile, listen, ...feedFlags }: PushFlags): P
     if (push.url !== undefined) logger.info(`health at ${push.url}/readyz`)
     return push
   })
+}
+
+/** Returns the settings of each feed: those in the file that `--feeds` specifies, or else one from the command line. */
+export async function readFeedConfigs(
+  feedsFile: string | undefined,
+  flags: object,
+  logger: Logger,
+): Promise<PushOptions['feeds']> {
+  const readers = feedsFile === undefined ? [new FeedOptionReader(flags)] : readFeedsFile(feedsFile, flags)
+  return Promise.all(readers.map((options) => readFeedConfig(options, logger)))
 }
 
 async function readFeedConfig(options: FeedOptionReader, logger: Logger): Promise<PushOptions['feeds'][number]> {

@@ -10,7 +10,9 @@ import { SIGNERS, getClosedServerUrl } from '../../../helpers/client/price-nodes
 import { runProcess } from '../../../helpers/cli/run-cli.ts'
 import { INTERVAL_MS, alice, bob, carol, dave, testSigner } from '../../../helpers/protocol/statements.ts'
 import { firstVersion, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
+import { BROKEN_ENDPOINTS } from '../../../helpers/addons/push/broken-endpoints.ts'
 import { prepareCommand } from '../../../helpers/addons/push/push-setup.ts'
+import { RpcError } from '../../../helpers/chain/dev-chain.ts'
 import { serveFiles } from '../../../helpers/db/verify/sample-archive.ts'
 import { defer } from '../../../helpers/defer.ts'
 
@@ -139,6 +141,57 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
     assert.match(stderr, new RegExp(`no contract address.*${address}`, 'i'))
   })
 
+  it("fails, and prints no feed, if the receipt names somebody else's contract", async (t) => {
+    const { directory, chain, node, key } = await prepareCommand(t)
+    const rpc = await startRpcProxy(t, async (method, params) => {
+      const result = await chain.call(method, ...params)
+      const isReceipt = method === 'eth_getTransactionReceipt' && result !== null
+      return { result: isReceipt ? Object.assign({}, result, { contractAddress: bob.address }) : result }
+    })
+    const args = ['deploy', '--rpc', rpc.url, '--node', node.server.url, '--signers', SIGNERS.join(), ...key]
+    const { stdout, stderr, exitCode } = await runProcess(args, { directory })
+    assert.deepEqual([exitCode, stdout], [1, ''])
+    assert.doesNotMatch(stderr, new RegExp(bob.address, 'i'))
+    const [, feed] = /can only be (0x\w+)/.exec(stderr) ?? []
+    assert.equal((await new FeedContract(chain, feed as Address).readConstants()).pair, 'ETH-USD')
+  })
+
+  for (const name of [
+    'says that the call reverts',
+    'reports a balance of 0',
+    'reports a base fee of 5,000 gwei',
+    'estimates 30,000 gas',
+  ] as const) {
+    it(`pays for one deployment if the first endpoint ${name}`, async (t) => {
+      const { directory, chain, node, address, key } = await prepareCommand(t)
+      const { forge = assert.fail() } = BROKEN_ENDPOINTS[name]
+      const rpc = await startRpcProxy(t, async (method, params) => {
+        try {
+          return { result: forge(method, await chain.call(method, ...params)) }
+        } catch (error) {
+          if (!(error instanceof RpcError)) throw error
+          return { error: error.details }
+        }
+      })
+      const args = ['deploy', '--rpc', rpc.url, chain.url, '--node', node.server.url, '--signers', SIGNERS.join()]
+      const { stderr, exitCode } = await runProcess([...args, ...key], { directory })
+      assert.equal(exitCode, 0, stderr)
+      assert.equal(await chain.callForNumber('eth_getTransactionCount', address, 'pending'), 1n)
+    })
+  }
+
+  it("pays nothing if the fee exceeds the chain's default limit", async (t) => {
+    const { directory, chain, node, address, key } = await prepareCommand(t)
+    // At 100 gwei, a deployment costs more than 0.1 ether.
+    const rpc = await startRpcProxy(t, async (method, params) => ({
+      result: method === 'eth_maxPriorityFeePerGas' ? '0x174876e800' : await chain.call(method, ...params),
+    }))
+    const args = ['deploy', '--rpc', rpc.url, '--node', node.server.url, '--signers', SIGNERS.join(), ...key]
+    const { stderr, exitCode } = await runProcess(args, { directory })
+    assert.match(stderr, /higher than --max-fee/)
+    assert.deepEqual([exitCode, await chain.callForNumber('eth_getTransactionCount', address, 'pending')], [1, 0n])
+  })
+
   it('pays nothing if the feed would get no price, or if the fee exceeds --max-fee', async (t) => {
     const { directory, chain, node, address, key } = await prepareCommand(t)
     const strangers = [5, 6, 7].map((number) => testSigner(number).address)
@@ -147,6 +200,8 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
       [['--signers', SIGNERS.join(), '--pair', 'BTC-USD'], /--pair must be ETH-USD/],
       [['--signers', SIGNERS.join(), '--max-fee', '0.00001'], /higher than --max-fee.* --max-fee 0\.0\d+ /],
       [['--signers', SIGNERS.join(), '--submission-window', '630'], /longer than a round plus the quiet period, 630 s/],
+      [['--signers', SIGNERS.join(), '--chain-id', '5'], /but chain 5 is expected/],
+      [['--signers', SIGNERS.join(), '--heartbeat', '10m'], /--heartbeat must be 660 s/],
       [['--signers', SIGNERS.join(), '--owner', ''], /--owner: expected an address/],
       [['--signers', SIGNERS.join(), '--owner', `0x${'0'.repeat(40)}`], /zero address/],
     ] as const) {

@@ -6,6 +6,7 @@ import { encodeTransferOwnership } from '../../../../src/addons/push/feed-contra
 import type { Address } from '../../../../src/protocol/address.ts'
 import type { Hex } from '../../../../src/protocol/hex.ts'
 import type { Price } from '../../../../src/protocol/price.ts'
+import { failMethod } from '../../../helpers/addons/push/broken-endpoints.ts'
 import { HOUR_MS, MINUTE_MS, SECOND_MS } from '../../../helpers/addons/push/push-setup.ts'
 import { ETHER, PushWorld, deployFeed } from '../../../helpers/chain/push-world.ts'
 import type { ServerBehaviour } from '../../../helpers/chain/rpc-server.ts'
@@ -26,16 +27,9 @@ async function start(t: TestContext, behaviour: Partial<ServerBehaviour> = {}, f
   return { world, feeds, fees }
 }
 
-function failMethod(failing: string, message: string, code?: number): ServerBehaviour['forge'] {
-  return (method, result) => {
-    if (method === failing) throw createRpcError(message, code)
-    return result
-  }
-}
-
 describe('gossip-price push, with the quirks of real RPC endpoints,', () => {
   it('is not slowed down by refused searches for events', async (t) => {
-    const refusing = { limitStatus: 200, forge: failMethod('eth_getLogs', 'limit exceeded', -32_005) }
+    const refusing = { limitStatus: 200, ...failMethod('eth_getLogs', 'limit exceeded', -32_005) }
     const { world, feeds } = await start(t, refusing, 4)
     const sender = await world.addPusher(feeds)
     await world.run(INTERVAL_MS + 80 * SECOND_MS)
@@ -57,7 +51,7 @@ describe('gossip-price push, with the quirks of real RPC endpoints,', () => {
   })
 
   it('continues, and logs the error, if no receipt can be read', async (t) => {
-    const { world, feeds } = await start(t, { forge: failMethod('eth_getTransactionReceipt', INDEXING) })
+    const { world, feeds } = await start(t, failMethod('eth_getTransactionReceipt', INDEXING))
     const sender = await world.addPusher(feeds)
     await world.run(INTERVAL_MS + MINUTE_MS)
     const { problems, isPending } = sender.pusher.status

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import type { Address } from '../../../../src/protocol/address.ts'
 import type { Price } from '../../../../src/protocol/price.ts'
@@ -431,6 +433,15 @@ describe('the command gossip-price push', () => {
     assert.match(metrics, new RegExp(`gp_push_total\\{feed="${feed}",pair="ETH-USD"\\} 1`))
     command.send('SIGTERM')
     assert.equal(await command.ended, 0)
+  })
+
+  it('exits with code 78 if the heartbeat in --feeds is too short for the feed', async (t) => {
+    const { directory, chain, node, key } = await prepareCommand(t)
+    await writeFile(join(directory, 'feeds.json'), JSON.stringify([{ feed: await deployFeed(chain), heartbeat: '1m' }]))
+    const args = ['push', '--feeds', 'feeds.json', '--rpc', chain.url, '--node', node.server.url, ...key]
+    const command = startCommand(t, [...args, '--listen', ''], { directory })
+    assert.equal(await command.ended, 78)
+    assert.doesNotMatch(command.lines.join(), /health at/)
   })
 })
 
