@@ -4,6 +4,15 @@ import { getChainTraits, getDeploymentFeeLimit } from '../../../../src/addons/pu
 
 const ETHER = 10n ** 18n
 
+describe('the default fee limit of an update', () => {
+  it('is the documented one on each chain', () => {
+    const milliEtherByChain = { 1: 10n, 10: 1n, 137: 1_000n, 8_453: 1n, 42_161: 1n, 31_337: 10n }
+    for (const [chainId, milliEther] of Object.entries(milliEtherByChain)) {
+      assert.equal(getChainTraits(BigInt(chainId)).maxFee, milliEther * 10n ** 15n, chainId)
+    }
+  })
+})
+
 describe('the default fee limit of a deployment', () => {
   it("is ten times an update's on Ethereum", () => {
     assert.equal(getDeploymentFeeLimit(getChainTraits(1n)), ETHER / 10n)

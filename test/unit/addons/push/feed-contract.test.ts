@@ -4,11 +4,12 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { describe, it } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
+import { getContractAddress } from 'viem'
 import { systemClock } from '../../../../src/lib/clock.ts'
 import { fetchWithRedirects } from '../../../../src/lib/http/fetch-with-redirects.ts'
 import { SecretValue } from '../../../../src/lib/secrets/secret-value.ts'
 import { ChainClient, ChainError } from '../../../../src/core/sources/chain/chain-client.ts'
-import { FeedContract, decodeRevertReason } from '../../../../src/addons/push/feed-contract.ts'
+import { FeedContract, computeContractAddress, decodeRevertReason } from '../../../../src/addons/push/feed-contract.ts'
 import { defer } from '../../../helpers/defer.ts'
 import { alice } from '../../../helpers/protocol/statements.ts'
 
@@ -47,6 +48,15 @@ describe('FeedContract', () => {
     await assert.rejects(feed.readConstants(), {
       message: new RegExp(`^${alice.address} .*: execution reverted$`),
     })
+  })
+})
+
+describe('computeContractAddress', () => {
+  it('agrees with viem', () => {
+    for (const nonce of [0n, 1n, 127n, 128n, 70_000n]) {
+      const expected = getContractAddress({ from: alice.address, nonce }).toLowerCase()
+      assert.equal(computeContractAddress(alice.address, nonce), expected)
+    }
   })
 })
 
