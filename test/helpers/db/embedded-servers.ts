@@ -8,7 +8,7 @@ import type { Readable, Writable } from 'node:stream'
 import type { TestContext } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { type EmbeddedPostgres, startEmbeddedPostgres } from '../../../src/db/embedded/embedded-postgres.ts'
-import { systemClock } from '../../../src/lib/clock.ts'
+import { type Clock, systemClock } from '../../../src/lib/clock.ts'
 import { defer, deferLast } from '../defer.ts'
 import { prepareData, query } from './postgres-server.ts'
 import { findProcesses } from '../cli/processes.ts'
@@ -45,15 +45,16 @@ interface StartOptions {
   readonly port?: number
   readonly database?: string
   readonly logger?: RecordingLogger
+  readonly clock?: Clock
 }
 
 export async function start(
   t: TestContext,
   directory: string,
-  { logger = new RecordingLogger(), ...options }: StartOptions = {},
+  { logger = new RecordingLogger(), clock = systemClock, ...options }: StartOptions = {},
 ): Promise<EmbeddedPostgres> {
   const postgres = await startEmbeddedPostgres(
-    { logger, clock: systemClock },
+    { logger, clock },
     { directory, database: 'prices', ...options },
   )
   defer(t, () => postgres.stop())

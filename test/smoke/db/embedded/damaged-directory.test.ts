@@ -6,6 +6,8 @@ import { describe, it } from 'node:test'
 import { restoreEmptyDirectories } from '../../../../src/db/embedded/copied-data.ts'
 import { getServerPaths } from '../../../../src/db/embedded/data-directory.ts'
 import type { ServerUser } from '../../../../src/db/embedded/server-user.ts'
+import { type Clock, systemClock } from '../../../../src/lib/clock.ts'
+import { HOUR_MS } from '../../../../src/lib/time.ts'
 import {
   createPreparedDirectory,
   readServerPid,
@@ -14,6 +16,19 @@ import {
   temporaryDirectory,
 } from '../../../helpers/db/embedded-servers.ts'
 import { query } from '../../../helpers/db/postgres-server.ts'
+
+/** Higher than any system's limit. */
+const UNUSED_PID = 99_999_999
+
+/** Returns a clock on which each wait takes an hour, so that a time limit expires after the first retry. */
+function createImpatientClock(): Clock {
+  let monoMs = 0
+  return {
+    ...systemClock,
+    now: () => ({ ...systemClock.now(), monoMs }),
+    sleep: async () => void (monoMs += HOUR_MS),
+  }
+}
 
 async function removeEmptyDirectories(directory: string): Promise<void> {
   for (const entry of await readdir(directory, { withFileTypes: true })) {
@@ -47,15 +62,18 @@ describe('the embedded Postgres', () => {
     await start(t, directory)
   })
 
-  it('does not start a second server if the pid file of a running one has been emptied', async (t) => {
+  it("does not start a second server if the pid file of a running one is empty, or another container's", async (t) => {
     const { directory, data } = getServerPaths(await createPreparedDirectory(t))
     await start(t, directory)
     const pidFile = join(data, 'postmaster.pid')
-    const intact = await readFile(pidFile)
-    await writeFile(pidFile, '')
+    const intact = await readFile(pidFile, 'utf8')
     try {
-      await assert.rejects(start(t, directory), { code: 'start-failed' })
-      assert.equal(await readFile(pidFile, 'utf8'), '')
+      for (const contents of ['', intact.replace(/^\d+/, String(UNUSED_PID))]) {
+        await writeFile(pidFile, contents)
+        const second = start(t, directory, { clock: createImpatientClock() })
+        await assert.rejects(second, { code: 'start-failed', message: /already running/ })
+        assert.equal(await readFile(pidFile, 'utf8'), contents)
+      }
     } finally {
       await writeFile(pidFile, intact)
     }
