@@ -53,10 +53,7 @@ export async function start(
   directory: string,
   { logger = new RecordingLogger(), clock = systemClock, ...options }: StartOptions = {},
 ): Promise<EmbeddedPostgres> {
-  const postgres = await startEmbeddedPostgres(
-    { logger, clock },
-    { directory, database: 'prices', ...options },
-  )
+  const postgres = await startEmbeddedPostgres({ logger, clock }, { directory, database: 'prices', ...options })
   defer(t, () => postgres.stop())
   return postgres
 }

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
-import { readFile, readdir, rm, rmdir, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, readdir, rm, rmdir, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import process from 'node:process'
 import { describe, it } from 'node:test'
-import { restoreEmptyDirectories } from '../../../../src/db/embedded/copied-data.ts'
+import { moveStrayTablespaceFiles, restoreEmptyDirectories } from '../../../../src/db/embedded/copied-data.ts'
 import { getServerPaths } from '../../../../src/db/embedded/data-directory.ts'
+import { createStartFailedError } from '../../../../src/db/embedded/start-failure.ts'
 import type { ServerUser } from '../../../../src/db/embedded/server-user.ts'
 import { type Clock, systemClock } from '../../../../src/lib/clock.ts'
 import { HOUR_MS } from '../../../../src/lib/time.ts'
@@ -16,6 +17,7 @@ import {
   temporaryDirectory,
 } from '../../../helpers/db/embedded-servers.ts'
 import { query } from '../../../helpers/db/postgres-server.ts'
+import { RecordingLogger } from '../../../helpers/recorders.ts'
 
 /** Higher than any system's limit. */
 const UNUSED_PID = 99_999_999
@@ -62,6 +64,17 @@ describe('the embedded Postgres', () => {
     await start(t, directory)
   })
 
+  it('keeps its tablespaces in place, and deletes no placeholder', async (t) => {
+    const paths = getServerPaths(await temporaryDirectory(t))
+    const tablespaces = join(paths.data, 'pg_tblspc')
+    await mkdir(tablespaces, { recursive: true })
+    await symlink(paths.directory, join(tablespaces, '16384'))
+    await writeFile(join(tablespaces, '.keep'), 'placeholder')
+    await moveStrayTablespaceFiles(new RecordingLogger(), paths)
+    assert.deepEqual(await readdir(tablespaces), ['16384'])
+    assert.equal(await readFile(join(paths.data, 'pg_tblspc-.keep'), 'utf8'), 'placeholder')
+  })
+
   it("does not start a second server if the pid file of a running one is empty, or another container's", async (t) => {
     const { directory, data } = getServerPaths(await createPreparedDirectory(t))
     await start(t, directory)
@@ -97,5 +110,14 @@ describe('the embedded Postgres', () => {
     const user: ServerUser = { owner: undefined, wrapCommand: (file, args) => [file, [...args], {}] }
     await restoreEmptyDirectories({ ...getServerPaths(data), data }, user)
     assert.deepEqual(await readdir(data), [])
+  })
+
+  it('does not advise creating postgresql.conf in the mount point of a missing disk', async (t) => {
+    const paths = getServerPaths(await temporaryDirectory(t))
+    await writeFile(
+      paths.log,
+      'postgres: could not access the server configuration file "x": No such file or directory',
+    )
+    assert.doesNotMatch((await createStartFailedError(paths, 0)).message, /empty file/)
   })
 })

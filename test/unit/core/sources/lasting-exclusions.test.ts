@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { combineSources } from '../../../../src/core/sources/combined-source.ts'
-import { createMedians } from '../../../../src/core/sources/medians.ts'
+import { type Listing, getListings } from '../../../../src/core/sources/file/file-listings.ts'
+import { FilePrices } from '../../../../src/core/sources/file/file-prices.ts'
 import { HOUR_MS, MINUTE_MS } from '../../../../src/lib/time.ts'
+import { createSourceFile } from '../../../helpers/core/sources/file/vendor-file.ts'
 import { ScriptedFeed, createObservation, failWith, returnPrices } from '../../../helpers/core/sources/scripted-feed.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { NO_SOURCE_CLOCK } from '../../../helpers/no-guards.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 
 const MAX_DEVIATION = 10_000_000n
@@ -59,20 +62,24 @@ describe('one of three exchanges', () => {
   })
 
   it('causes a warning for a pair that it has never returned, if the operator has chosen it for that pair', () => {
-    const names = ['coinbase', 'gemini', 'kraken']
+    const names = ['acme', 'globex', 'initech']
     const pairs = ['ETH-USD', 'ETH-BRL']
-    const medians = createMedians(
-      { logger: new RecordingLogger(), getExchangeNames: () => names, areChosenByPair: true },
-      { pairs, maxDeviation: MAX_DEVIATION },
-    )
+    const file = createSourceFile({
+      sources: Object.fromEntries(
+        names.map((name) => [name, { url: `http://127.0.0.1/${name}/{BASE}{QUOTE}`, pricePath: 'price' }]),
+      ),
+      pairs: Object.fromEntries(pairs.map((pair) => [pair, names])),
+    })
+    const listings = getListings(file, pairs)
+    const components = { ...NO_SOURCE_CLOCK, clock: new ManualClock(), logger: new RecordingLogger() }
+    const prices = new FilePrices(components, listings, { maxDeviation: MAX_DEVIATION })
     for (const timeMs of [0, HOUR_MS]) {
-      for (const pair of pairs) {
-        const getResult = (name: string) =>
-          name === 'kraken' && pair === 'ETH-BRL' ? { pair, reason: 'no price' } : createObservation(pair, '1', timeMs)
-        medians.combine(pair, new Map(names.map((name) => [name, getResult(name)])))
-      }
+      const getResult = ({ source, pair }: Listing) =>
+        source === 'acme' && pair === 'ETH-BRL' ? { pair, reason: 'no price' } : createObservation(pair, '1', timeMs)
+      const results = new Map(listings.map((listing) => [listing, getResult(listing)]))
+      for (const pair of pairs) prices.combine(pair, results)
     }
-    assert.match(medians.getExclusionWarnings().join(), /kraken .* of ETH-BRL /)
+    assert.match(prices.medians.getExclusionWarnings().join(), /acme .* of ETH-BRL /)
   })
 
   it('causes no warning if it closes a little earlier than the others for the weekend, and opens later', async () => {

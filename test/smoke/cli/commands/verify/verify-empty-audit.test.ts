@@ -62,6 +62,12 @@ describe('an audit that finds no row', () => {
   })
 })
 
+it('an audit that has verified rows does not depend on the list of networks', async () => {
+  const reader = { listNetworks: async () => [], findLastPriceTime: async () => 0 }
+  const report = { rows: { prices: 1, equivocations: 0 }, range: {} }
+  assert.equal(await explainEmptyAudit(reader, report, { network: 'test-network', nowMs: 0 }), undefined)
+})
+
 it('the audit of a period names that period, and only its signed days', async (t) => {
   const { table, verify } = await setUp(t)
   for (const date of ['2025-01-01', '2025-01-02', '2025-01-03']) {

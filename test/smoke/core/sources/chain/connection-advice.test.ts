@@ -41,4 +41,11 @@ describe('an error of an RPC endpoint behind a proxy', () => {
     }
     assert.deepEqual(proxy.logins, [])
   })
+
+  it('hides the host of a proxy URL in which a slash has turned the login into the host', async (t) => {
+    for (const { message } of await listErrors(t, 'http://ada:4711/s3cret@127.0.0.1:9', false)) {
+      assert.match(message, /the proxy in HTTPS?_PROXY/)
+      assert.doesNotMatch(message, /ada|s3cret/)
+    }
+  })
 })
