@@ -8,7 +8,7 @@ import { InvalidDataError } from '../../lib/errors.ts'
 import { isErr } from '../../lib/result.ts'
 import { tryParseJson } from '../../lib/text.ts'
 import type { VersionId } from '../../protocol/members/network-version.ts'
-import { type ChainError, buildPinnedChain } from '../../protocol/members/pinned-chain.ts'
+import { type ChainError, buildPinnedChain, dropExcessSuccessors } from '../../protocol/members/pinned-chain.ts'
 import { type TrustSettings, type TrustedSigners, trustVersions } from '../../protocol/proofs/trust.ts'
 import { CommandError } from '../errors.ts'
 import type { DatabaseFlags } from '../options/flags.ts'
@@ -105,7 +105,8 @@ async function fetchVersions(pin: VersionId, flags: PinFlags): Promise<unknown> 
     return queryDatabase(flags, (url) => withRowReader(url, (reader) => reader.readVersions(pin)))
   }
   const node = await findNode({ url: flags.url })
-  return node.get<unknown>('/v1/network/versions')
+  const json = await node.get<unknown>('/v1/network/versions')
+  return Array.isArray(json) ? dropExcessSuccessors(json) : []
 }
 
 /**

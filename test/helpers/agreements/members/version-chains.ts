@@ -2,6 +2,7 @@ import { fromHex } from '../../../../src/protocol/hex.ts'
 import {
   type NetworkChange,
   type NetworkVersion,
+  type VersionId,
   NO_VERSION,
   applyChange,
   getChangeId,
@@ -11,6 +12,7 @@ import {
 import type { Approval, SignedApproval } from '../../../../src/protocol/members/approval.ts'
 import type { Round } from '../../../../src/protocol/statement.ts'
 import type { SignedVersion, VersionChain } from '../../../../src/protocol/members/version-chain.ts'
+import { type SignedVersionJson, toSignedVersionJson } from '../../../../src/protocol/members/version-json.ts'
 import { INTERVAL_MS, type TestSigner, alice, bob, carol, testCurve } from '../../protocol/statements.ts'
 
 export function signVersion(version: NetworkVersion, signers: readonly TestSigner[]): SignedVersion {
@@ -57,6 +59,15 @@ export function nextVersion(
   const { firstRound, number = parent.number + 1, ...changed } = change
   const at = { number, firstRound: firstRound as Round }
   return signVersion(applyChange(parent, { ...getVersionChange(parent), ...changed }, at), signers)
+}
+
+/** Returns a first version, and more successors than a node may list. Only the last is signed, so a reader must not find it. */
+export function createExcessSuccessors(): { readonly pin: VersionId; readonly versions: readonly SignedVersionJson[] } {
+  const first = firstVersion([[alice, '']], { minimum: 1 })
+  const change = { quietPeriod: 10_000, firstRound: 10 }
+  const unsigned = Array.from({ length: 16 }, (_, index) => nextVersion(first, { ...change, number: 3 + index }, []))
+  const versions = [first, ...unsigned, nextVersion(first, change, [alice])]
+  return { pin: first.id, versions: versions.map(toSignedVersionJson) }
 }
 
 /** The approval of a change after `parent` in attempt 5, which alice leads. Its signature is not valid. */

@@ -2,7 +2,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { fetchVersions } from '../../../../../src/addons/payments/commands/value-network.ts'
 import { toSignedVersionJson } from '../../../../../src/protocol/members/version-json.ts'
-import { firstVersion } from '../../../../helpers/agreements/members/version-chains.ts'
+import {
+  createExcessSuccessors,
+  firstVersion,
+  signVersion,
+} from '../../../../helpers/agreements/members/version-chains.ts'
 import { startCoinbaseMock } from '../../../../helpers/core/sources/coinbase-mock.ts'
 import { HISTORIES } from '../../../../helpers/protocol/member-histories.ts'
 import { alice, bob } from '../../../../helpers/protocol/statements.ts'
@@ -31,4 +35,21 @@ test("a valuation's proof gets the longest valid chain that any server has", asy
     urls.push(server.url)
   }
   assert.deepEqual(await fetchVersions(urls, versions[0].id), upToDate)
+})
+
+test("a valuation's proof gets only the members' signatures, because a server can add any number of others", async (t) => {
+  const genuine = firstVersion([[alice, 'oslo']], { minimum: 1 })
+  const server = await startCoinbaseMock()
+  t.after(() => server.close())
+  const padded = toSignedVersionJson(signVersion(genuine.version, [alice, bob]))
+  server.always(({ response }) => void response.end(JSON.stringify([padded])))
+  assert.deepEqual(await fetchVersions([server.url], genuine.id), [toSignedVersionJson(genuine)])
+})
+
+test("a valuation ignores a server's excess successors of a version", async (t) => {
+  const server = await startCoinbaseMock()
+  t.after(() => server.close())
+  const { pin, versions } = createExcessSuccessors()
+  server.always(({ response }) => void response.end(JSON.stringify(versions)))
+  assert.equal((await fetchVersions([server.url], pin)).length, 1)
 })

@@ -18,7 +18,11 @@ import { toSignedVersionJson } from '../../../../../../src/protocol/members/vers
 import { readRepositoryFile } from '../../../../../helpers/documents.ts'
 import { SampleNetwork } from '../../../../../helpers/browser/sample-network.ts'
 import { INTERVAL_MS, alice, bob, carol } from '../../../../../helpers/protocol/statements.ts'
-import { firstVersion, nextVersion } from '../../../../../helpers/agreements/members/version-chains.ts'
+import {
+  createExcessSuccessors,
+  firstVersion,
+  nextVersion,
+} from '../../../../../helpers/agreements/members/version-chains.ts'
 
 const VECTORS = 'test/vectors/signed-days.json'
 const sample = new SampleNetwork({ rounds: 2 })
@@ -219,6 +223,11 @@ describe('network versions that the dashboard verifies against a pinned version'
   const second = nextVersion(first, { quietPeriod: 10_000, firstRound: 10 }, signers)
   const other = nextVersion(first, { minimum: 1, firstRound: 10 }, signers)
   const versions = [first, second, other].map(toSignedVersionJson)
+
+  it('are limited in number, so that a node cannot keep the browser busy', () => {
+    const { verifiedVersions } = unwrap(computePinnedRules({ ...createExcessSuccessors(), knownVersions: [] }))
+    assert.equal(verifiedVersions.length, 1)
+  })
 
   it('are rejected if they conflict, unless this browser has already verified one of them', () => {
     const refused = computePinnedRules({ pin: first.id, versions, knownVersions: [] })
