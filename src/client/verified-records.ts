@@ -19,6 +19,7 @@ import {
   getDaySigners,
   getDayStartMs,
 } from '../protocol/days/day-record.ts'
+import { MAX_MEMBERS } from '../protocol/members/version-json.ts'
 import { verificationCurve } from '../protocol/recover-address.ts'
 import type { NodeProblem } from './client.d.ts'
 import type { DayFiles } from './day-files.ts'
@@ -40,6 +41,8 @@ export class VerifiedRecords {
   readonly #recordsByDay = new Map<number, DayRecord>()
   /** The records whose own signatures were verified, as opposed to those that a later record proves. */
   readonly #signedRecords = new Map<DayRecordId, VerifiedRecord>()
+  /** An index's newest record is consulted once for each day, and a node can make it expensive to hash. */
+  readonly #rejectedRecords = new Set<SignedRecord>()
   readonly #openedFiles = new Set<DayFiles>()
 
   /** @param problems - the caller's growing list of problems, which errors include */
@@ -59,6 +62,7 @@ export class VerifiedRecords {
 
   /** Verifies and stores a record. Returns undefined if too few trusted signers have signed it. */
   addSigned(signed: SignedRecord): VerifiedRecord | undefined {
+    if (this.#rejectedRecords.has(signed)) return undefined
     const { network } = this.#rules
     const record = parseDayRecord(signed.record, network)
     const cached = this.#signedRecords.get(computeRecordId(record))
@@ -67,9 +71,14 @@ export class VerifiedRecords {
     const hasEnoughSigners = (signers: Iterable<Address>): boolean =>
       validateDaySigners(record, signers, this.#rules) === undefined
     const { isSigner } = getDaySigners(record.day, this.#rules)
-    const signatures = limitSignatures(Array.isArray(signed.signatures) ? signed.signatures : [], isSigner)
+    // The list goes into proofs, whose verifier reads no further than this either.
+    const listedSignatures = Array.isArray(signed.signatures) ? signed.signatures.slice(0, MAX_MEMBERS) : []
+    const signatures = limitSignatures(listedSignatures, isSigner)
     const { signers } = parseSignedRecord(verificationCurve, { record, signatures }, network, hasEnoughSigners)
-    if (!hasEnoughSigners(signers)) return undefined
+    if (!hasEnoughSigners(signers)) {
+      this.#rejectedRecords.add(signed)
+      return undefined
+    }
 
     const recordId = this.#addRecord(record)
     const verified = { record, signatures: signed.signatures } as VerifiedRecord

@@ -22,6 +22,7 @@ import { signDay } from '../protocol/signed-days.ts'
 import { alice, attest, bob, carol, price, statement } from '../protocol/statements.ts'
 
 export const NETWORK = 'test-network'
+export const OTHER_PAIR = 'BTC-USD'
 export const SIGNERS = [alice, bob, carol]
 /** Long rounds keep the file small. */
 export const INTERVAL_MS = 6 * HOUR_MS
@@ -70,8 +71,8 @@ export function toRow({ id, statement: signed, signatures }: Attestation): Reado
   }
 }
 
-export function getFilePath(day: number): string {
-  return getDayFilePath('ETH-USD', (FIRST_DAY + day) as DayNumber, NETWORK)
+export function getFilePath(day: number, pair = 'ETH-USD'): string {
+  return getDayFilePath(pair, (FIRST_DAY + day) as DayNumber, NETWORK)
 }
 
 export interface VectorArchive {
@@ -93,6 +94,23 @@ export function createArchive(): VectorArchive {
   const dayFiles = days.map(toDayFile)
   const filesByPath = Object.fromEntries(dayFiles.map((file, day) => [getFilePath(day), file]))
   return { days, index, dayFiles, files: { [DAY_INDEX_PATH]: index, ...filesByPath } }
+}
+
+/** Creates the files of three days. The first two have only another pair, and the third has only ETH-USD. */
+export function createArchiveWithLaterPair(): VectorArchive['files'] {
+  const files: Record<string, unknown> = {}
+  const earlyDays = [0, 1].map((day) => {
+    const rounds = listRoundsOfDay(day).map((round) => ({ pair: OTHER_PAIR, round: toRoundNumber(round), ids: [] }))
+    const signedDay = signDay((FIRST_DAY + day) as DayNumber, rounds)
+    const listedRounds = rounds.map(({ round, ids }) => ({ round, ids, price: null }))
+    files[getFilePath(day, OTHER_PAIR)] = { record: signedDay.record, pairPath: [], rounds: listedRounds }
+    return signedDay
+  })
+
+  const lastDay = signDay((FIRST_DAY + 2) as DayNumber, listRoundsOfDay(2).map(toRoundContent))
+  const settings = { network: NETWORK, intervalMs: INTERVAL_MS, pairs: [OTHER_PAIR, 'ETH-USD'] }
+  const index = createDayIndex([...earlyDays, lastDay], settings)
+  return { ...files, [getFilePath(2)]: toDayFile(lastDay), [DAY_INDEX_PATH]: index }
 }
 
 /**

@@ -2,11 +2,13 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import type { PriceOptions } from '../../../src/client/client.d.ts'
-import { latestPrice, prices } from '../../../src/client/index.ts'
+import { latestPrice, prices, pricesWithProof } from '../../../src/client/index.ts'
 import { refreshTrust } from '../../../src/client/pinned-trust.ts'
 import { parseSettings } from '../../../src/client/settings.ts'
 import { DAY_INDEX_PATH, type DayIndex, VERSIONS_PATH } from '../../../src/protocol/days/day-files.ts'
-import type { SignedVersionJson } from '../../../src/protocol/members/version-json.ts'
+import { computeRecordId } from '../../../src/protocol/days/day-record.ts'
+import { toHex } from '../../../src/protocol/hex.ts'
+import { MAX_MEMBERS, type SignedVersionJson } from '../../../src/protocol/members/version-json.ts'
 import { verificationCurve } from '../../../src/protocol/recover-address.ts'
 import type { ListedSignature } from '../../../src/protocol/statement.ts'
 import { type CallVectors, type VectorNode, readCallVectors, respond } from '../../helpers/client/call-vectors.ts'
@@ -94,6 +96,35 @@ describe('the work that one node can cause', () => {
     const countVerifications = watchVerifications(t)
     assert.equal((await prices('ETH-USD', '2025-06-11', '2025-06-12', options)).length, 4)
     assert.ok(countVerifications() <= 2 + 3)
+  })
+
+  it("doesn't lead to a proof whose signatures are too late in their list for its verifier", async (t) => {
+    const index = vectors.files['archive']?.[DAY_INDEX_PATH] as DayIndex
+    const [newest = assert.fail(), ...older] = index.signed
+    const padding = Array.from({ length: MAX_MEMBERS }, () => ({}))
+    const signed = [{ ...newest, signatures: [...padding, ...newest.signatures] }, ...older]
+    const options = serve(t, { files: ['archive'] }, { [DAY_INDEX_PATH]: { ...index, signed } }, {})
+    const [day] = await pricesWithProof('ETH-USD', ['2025-06-11'], options)
+    assert.equal(JSON.parse(day?.proof ?? '').signed.signatures.length, newest.signatures.length)
+  })
+
+  it('is one verification for a record that is rejected, however many days depend on it', async (t) => {
+    const index = vectors.files['archive']?.[DAY_INDEX_PATH] as DayIndex
+    const [{ record } = assert.fail()] = index.signed
+    const signed = index.signed.map((item) => ({ record: item.record, signatures: item.signatures.slice(0, 1) }))
+    const options = serve(t, { files: ['archive'], rows: ['44 median'] }, { [DAY_INDEX_PATH]: { ...index, signed } })
+    const { mock } = t.mock.method(verificationCurve, 'recover')
+    await prices('ETH-USD', '2025-01-01', '2025-06-01', options)
+    assert.equal(mock.calls.filter((call) => toHex(call.arguments[0]) === computeRecordId(record)).length, 1)
+  })
+
+  it('is a limited number of requests for the other pairs of a day', async (t) => {
+    const index = vectors.files['archive']?.[DAY_INDEX_PATH] as DayIndex
+    const pairs = Array.from({ length: 1_100 }, (_, number) => `X${number}-USD`)
+    const options = serve(t, { files: ['archive'], rows: ['44 median'] }, { [DAY_INDEX_PATH]: { ...index, pairs } })
+    const fetch = t.mock.fn(options.fetch ?? assert.fail())
+    await assert.rejects(prices('ETH-USD', '2025-06-11', '2025-06-12', { ...options, fetch }), { code: 'no-price' })
+    assert.equal(fetch.mock.calls.filter((call) => call.arguments[0].includes('/X')).length, 1_000)
   })
 
   it("is a few signatures for false versions, which don't displace the versions of another node", async (t) => {
