@@ -80,6 +80,15 @@ describe('days that a node has deleted', () => {
     )
   })
 
+  it("don't give an error to other days of pricesWithProof, which prove that the pair had no price", async (t) => {
+    const { settle, options } = simulate(t, { pair: LATER_PAIR })
+    const days = await settle(pricesWithProof(LATER_PAIR, ['2025-03-31', '2025-04-02', '2025-04-03'], options))
+    assert.deepEqual(
+      days.map(({ error }) => error?.code),
+      ['no-price', undefined, undefined],
+    )
+  })
+
   it('keep their rows in dailyPrices, and are reported to onProblem', async (t) => {
     const { settle, options, problems } = simulate(t)
     const days = await settle(dailyPrices('ETH-USD', '2025-03-30', '2025-04-02', options))

@@ -5,6 +5,7 @@ import type { PriceOptions } from '../../../src/client/client.d.ts'
 import { latestPrice, prices, pricesWithProof } from '../../../src/client/index.ts'
 import { refreshTrust } from '../../../src/client/pinned-trust.ts'
 import { parseSettings } from '../../../src/client/settings.ts'
+import { isObject } from '../../../src/lib/json.ts'
 import { DAY_INDEX_PATH, type DayIndex, VERSIONS_PATH } from '../../../src/protocol/days/day-files.ts'
 import { computeRecordId } from '../../../src/protocol/days/day-record.ts'
 import { toHex } from '../../../src/protocol/hex.ts'
@@ -62,6 +63,25 @@ function serve(t: TestContext, node: VectorNode, ...edits: readonly CallVectors[
 function watchVerifications(t: TestContext): () => number {
   const { mock } = t.mock.method(verificationCurve, 'recover')
   return () => new Set(mock.calls.map((call) => call.arguments.join())).size
+}
+
+/** Aborts when the client reads a field of any object in a response. Returns the objects whose field it has read. */
+function abortOnRead(t: TestContext, field: string, stop: AbortController): ReadonlySet<object> {
+  const readObjects = new Set<object>()
+  const handler: ProxyHandler<object> = {
+    get(target, key) {
+      if (key === field) {
+        readObjects.add(target)
+        stop.abort()
+      }
+      return Reflect.get(target, key)
+    },
+  }
+  const { parse } = JSON
+  t.mock.method(JSON, 'parse', (text: string) =>
+    parse(text, (_, value: unknown) => (isObject(value) ? new Proxy(value, handler) : value)),
+  )
+  return readObjects
 }
 
 describe('the work that one node can cause', () => {
@@ -147,5 +167,33 @@ describe('the work that one node can cause', () => {
     const { mock } = t.mock.method(verificationCurve, 'recover', () => stop.abort())
     await assert.rejects(latestPrice('ETH-USD', { ...options, signal: stop.signal }), { name: 'AbortError' })
     assert.equal(mock.callCount(), 2)
+  })
+
+  it('ends with the signal while a page of rows is parsed', async (t) => {
+    const stop = new AbortController()
+    const options = serve(t, {}, { 'v1/prices': { prices: inventRows(4) } })
+    const parsedRows = abortOnRead(t, 'typedData', stop)
+    await assert.rejects(latestPrice('ETH-USD', { ...options, signal: stop.signal }), { name: 'AbortError' })
+    assert.equal(parsedRows.size, 1)
+  })
+
+  it('ends with the signal while versions are hashed', async (t) => {
+    const stop = new AbortController()
+    const { nodes, fetch } = serve(t, { files: [VERSIONS] }, {})
+    const hashedVersions = abortOnRead(t, 'quietPeriod', stop)
+    const options = { nodes, fetch, pin: versions[1].version.parent, signal: stop.signal }
+    await assert.rejects(latestPrice('ETH-USD', options), { name: 'AbortError' })
+    assert.equal(hashedVersions.size, 1)
+  })
+
+  it('ends with the signal between the records of a page', async (t) => {
+    const stop = new AbortController()
+    const options = { ...serve(t, { files: ['archive'] }, {}), signal: stop.signal }
+    const { mock } = t.mock.method(verificationCurve, 'recover')
+    mock.mockImplementationOnce((): undefined => {
+      stop.abort()
+    })
+    await assert.rejects(prices('ETH-USD', '2025-06-05', '2025-06-12', options), { name: 'AbortError' })
+    assert.equal(new Set(mock.calls.map((call) => toHex(call.arguments[0]))).size, 1)
   })
 })
