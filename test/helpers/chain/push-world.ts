@@ -131,6 +131,8 @@ export class PushWorld {
   readonly missedRounds = new Set<number>()
   /** The nodes in which pushers look up the prices of their feeds. */
   readonly nodes = [new VirtualNode(() => this.#listRows())]
+  /** The nodes that the last requests for the newest price and for the versions went to. */
+  readonly queriedNodes: { price?: unknown; versions?: unknown } = {}
   readonly #test: TestContext
   readonly #signed = new Map<number, Attestation>()
   #pushers = 0
@@ -187,10 +189,14 @@ export class PushWorld {
     const clients = servers.map(({ url }) => new ChainClient(new SecretValue(url), clock, { send: sendToRpcServer }))
     const chain = new Chain(clock, clients, chainId)
     const account = new Account<FeedPush>({ clock, chain }, key)
-    const latestPrice = async (_: string, trust: PriceOptions): Promise<VerifiedPrice> =>
-      this.editPrice(this.#getNewestPrice(trust))
-    const fetchVersions = async (): Promise<readonly (readonly unknown[])[]> =>
-      [this.versions, this.otherVersions ?? this.versions].map((versions) => versions.map(toSignedVersionJson))
+    const latestPrice = async (_: string, trust: PriceOptions): Promise<VerifiedPrice> => {
+      this.queriedNodes.price = trust.nodes
+      return this.editPrice(this.#getNewestPrice(trust))
+    }
+    const fetchVersions = async (urls: readonly string[]): Promise<readonly (readonly unknown[])[]> => {
+      this.queriedNodes.versions = urls
+      return [this.versions, this.otherVersions ?? this.versions].map((versions) => versions.map(toSignedVersionJson))
+    }
     const nodes = this.nodes.map((_, index) => `${index}`)
     const requestNode = async (node: string, path: string): Promise<unknown> => {
       if (!this.hasNodes) throw new NodeRequestError('request-failed', 'no node can be reached')

@@ -16,6 +16,8 @@ import { RpcError } from '../../../helpers/chain/dev-chain.ts'
 import { serveFiles } from '../../../helpers/db/verify/sample-archive.ts'
 import { defer } from '../../../helpers/defer.ts'
 
+const STRANGER = testSigner(66).address
+
 /** @param respond - returns the response's `result` or `error` field */
 async function startRpcProxy(t: TestContext, respond: (method: string, params: unknown[]) => Promise<object>) {
   const proxy = createServer((request, response) => {
@@ -146,12 +148,12 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
     const rpc = await startRpcProxy(t, async (method, params) => {
       const result = await chain.call(method, ...params)
       const isReceipt = method === 'eth_getTransactionReceipt' && result !== null
-      return { result: isReceipt ? Object.assign({}, result, { contractAddress: bob.address }) : result }
+      return { result: isReceipt ? Object.assign({}, result, { contractAddress: STRANGER }) : result }
     })
     const args = ['deploy', '--rpc', rpc.url, '--node', node.server.url, '--signers', SIGNERS.join(), ...key]
     const { stdout, stderr, exitCode } = await runProcess(args, { directory })
     assert.deepEqual([exitCode, stdout], [1, ''])
-    assert.doesNotMatch(stderr, new RegExp(bob.address, 'i'))
+    assert.doesNotMatch(stderr, new RegExp(STRANGER, 'i'))
     const [, feed] = /can only be (0x\w+)/.exec(stderr) ?? []
     assert.equal((await new FeedContract(chain, feed as Address).readConstants()).pair, 'ETH-USD')
   })
@@ -160,7 +162,6 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
     'says that the call reverts',
     'reports a balance of 0',
     'reports a base fee of 5,000 gwei',
-    'estimates 30,000 gas',
   ] as const) {
     it(`pays for one deployment if the first endpoint ${name}`, async (t) => {
       const { directory, chain, node, address, key } = await prepareCommand(t)

@@ -2,18 +2,33 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Chain } from '../../../../src/addons/push/chain.ts'
 import { FeedState } from '../../../../src/addons/push/feed-state.ts'
+import { startHealthServer } from '../../../../src/addons/push/health-server.ts'
 import { type PushOptions, startPush } from '../../../../src/addons/push/push.ts'
 import { ChainError } from '../../../../src/core/sources/chain/chain-client.ts'
 import { SecretValue } from '../../../../src/lib/secrets/secret-value.ts'
 import { DAY_MS } from '../../../../src/lib/time.ts'
 import { DEVIATION_SCALE } from '../../../../src/protocol/network.ts'
+import { encodeSubmitCalldata } from '../../../../src/protocol/proofs/price-calldata.ts'
 import { BROKEN_ENDPOINTS } from '../../../helpers/addons/push/broken-endpoints.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { MINUTE_MS, startFeed } from '../../../helpers/addons/push/watched-feed.ts'
 import { firstVersion } from '../../../helpers/agreements/members/version-chains.ts'
-import { ETHER, type PushWorld } from '../../../helpers/chain/push-world.ts'
+import { sendAsOwner } from '../../../helpers/chain/forge-price.ts'
+import { ETHER, HEARTBEAT_MS, PushWorld, deployFeed } from '../../../helpers/chain/push-world.ts'
 import type { ServerBehaviour } from '../../../helpers/chain/rpc-server.ts'
-import { INTERVAL_MS, alice, bob, carol, dave, testSigner } from '../../../helpers/protocol/statements.ts'
+import { defer } from '../../../helpers/defer.ts'
+import {
+  INTERVAL_MS,
+  alice,
+  attest,
+  bob,
+  carol,
+  dave,
+  statement,
+  testSigner,
+} from '../../../helpers/protocol/statements.ts'
+
+const VERSION = firstVersion([alice, bob, carol, dave].map((signer) => [signer, '']))
 
 describe('push obeys', () => {
   it('--deviation', async (t) => {
@@ -44,6 +59,59 @@ describe('push obeys', () => {
     assert.deepEqual([await readMetric('balance_ether'), await readMetric('balance_days')], [1, 1_000])
     await world.run(30_000)
     assert.equal(world.countPaidTransactions(sender), 1)
+  })
+
+  it('--delay again whenever another process has updated the feed', async (t) => {
+    const { world, feed, sender } = await startFeed(t, { delayMs: 11 * MINUTE_MS, isOwner: false })
+    await world.run(10 * MINUTE_MS + 30_000)
+    await sendAsOwner(world.chain.dev, feed, encodeSubmitCalldata(world.getProposal(0)))
+    await world.run(2 * MINUTE_MS)
+    assert.deepEqual([sender.pusher.status.transactions.sent, sender.alarms], [0, []])
+  })
+
+  it('every --node', async (t) => {
+    const { world, sender } = await startFeed(t, {
+      pin: VERSION.id,
+      prepare(started) {
+        started.versions = [VERSION]
+        // Only the second node can prove a price.
+        for (const node of started.nodes) node.isDown = true
+        started.addNode()
+      },
+    })
+    await world.run(MINUTE_MS)
+    assert.deepEqual(world.queriedNodes, { price: ['0', '1'], versions: ['0', '1'] })
+    assert.deepEqual([world.countPaidTransactions(sender), sender.pusher.audit.pauseMs], [1, Infinity])
+  })
+
+  it("the feed's minimum, and pays for no further signatures", async (t) => {
+    const { world } = await startFeed(t)
+    world.getSigners = () => [alice, bob, carol, dave]
+    await world.run(30_000)
+    const transaction = await world.chain.dev.call('eth_getTransactionByHash', world.chain.payments[0]?.hash)
+    const withThreeSignatures = encodeSubmitCalldata(attest(statement(), alice, bob, carol))
+    assert.equal((transaction as { readonly input: string }).input.length, withThreeSignatures.length)
+  })
+
+  it("each feed's own limits, and lets the feeds of one key take turns", async (t) => {
+    const world = await PushWorld.start(t)
+    const { dev } = world.chain
+    const feeds = [await deployFeed(dev), await deployFeed(dev), { feed: await deployFeed(dev), maxFee: 1n }]
+    const sender = await world.addPusher(feeds)
+    await world.run(50_000)
+    assert.deepEqual(
+      sender.feeds.map(({ status }) => [status.acceptedPrices, status.transactions.replaced]),
+      [
+        [1, 0],
+        [1, 0],
+        [0, 0],
+      ],
+    )
+    assert.equal(sender.account.pushesPerDay, (3 * DAY_MS) / HEARTBEAT_MS)
+
+    const server = await startHealthServer(sender.feeds, { host: '127.0.0.1', port: 0 })
+    defer(t, () => server.close())
+    assert.equal((await fetch(`${server.url}/readyz`)).status, 503)
   })
 
   it("the chain's default for --max-fee", async (t) => {
@@ -95,6 +163,30 @@ describe('push obeys', () => {
       assert.equal(sender.pusher.state.signers?.signers.length, signerCount)
       assert.equal(/still missing the signer list/.test(sender.pusher.status.problems.join()), isOutdated)
       assert.equal((await readMetric('outdated_signers_seconds')) !== 0, isOutdated)
+    })
+  }
+})
+
+describe('push --pin sends no change of signers', () => {
+  const larger = firstVersion([alice, bob, carol, dave, testSigner(5)].map((signer) => [signer, '']))
+  const foreign = firstVersion([[alice, '']], { network: 'other-network', minimum: 1 })
+
+  for (const [name, cause, version, { isOwner, otherVersions }] of [
+    [
+      'if another account owns the feed',
+      /its owner .* has to send/,
+      larger,
+      { isOwner: false, otherVersions: [larger] },
+    ],
+    ['while a node may have a newer version', /check each --node/, larger, { isOwner: true, otherVersions: [] }],
+    ['for another network', /--pin belongs to the network/, foreign, { isOwner: true, otherVersions: [foreign] }],
+  ] as const) {
+    it(name, async (t) => {
+      const prepare = (world: PushWorld): void => void Object.assign(world, { versions: [version], otherVersions })
+      const { world, sender, fetchReadiness } = await startFeed(t, { pin: version.id, isOwner, prepare })
+      await world.run(20_000)
+      assert.match((await fetchReadiness()).text, cause)
+      assert.equal(sender.pusher.state.shouldUpdateSigners && sender.pusher.state.fatalError === undefined, false)
     })
   }
 })
@@ -194,6 +286,16 @@ describe('startPush', () => {
       readNodes.mock.calls.map((call) => (call.this as FeedState).options),
       feeds,
     )
+  })
+
+  it('serves the health of all feeds at the given address', async (t) => {
+    t.mock.method(FeedState.prototype, 'readNodes', () => Promise.reject(new Error('a bug')))
+    const feeds = [feed, { ...feed, feed: carol.address, key: dave }]
+    const address = { host: '127.0.0.1', port: 0 }
+    const push = await startPush({ logger: new RecordingLogger(), onFatal: () => undefined }, { feeds, address })
+    defer(t, () => push.stop())
+    const response = await fetch(`${push.url}/readyz`)
+    assert.deepEqual([response.status, (await response.text()).match(/0x\w+/g)], [503, [bob.address, carol.address]])
   })
 
   it('reports a fatal error only if no feed can be updated', async (t) => {

@@ -93,6 +93,36 @@ describe('/readyz of push fails, and names the cause,', () => {
     })
   }
 
+  it('immediately if the feed would reject the price, or if the nodes fail at startup', async (t) => {
+    const rejecting = await startFeed(t)
+    Object.assign(rejecting.world.server.behaviour, failMethod('eth_estimateGas', 'execution reverted'))
+    await rejecting.world.run(20_000)
+    await assertNotReady(rejecting, /would reject/)
+
+    const unreachable = await startFeed(t)
+    unreachable.world.hasNodes = false
+    await unreachable.world.run(20_000)
+    await assertNotReady(unreachable, /no node can be reached/)
+  })
+
+  it('if the nodes fail while an update waits for --delay or for lower fees', async (t) => {
+    for (const options of [{ delayMs: 60 * MINUTE_MS }, { maxFee: 1n }]) {
+      const watched = await startFeed(t, options)
+      await watched.world.run(10_000)
+      watched.world.hasNodes = false
+      await watched.world.run(100_000)
+      await assertNotReady(watched, /no node can be reached/)
+    }
+  })
+
+  it('if the endpoint fails while no update is due', async (t) => {
+    const watched = await startFeed(t)
+    await watched.world.run(MINUTE_MS)
+    watched.world.server.behaviour.isDown = true
+    await watched.world.run(3 * MINUTE_MS)
+    await assertNotReady(watched, /HTTP 503/)
+  })
+
   it('until the feed and the nodes have been read', async (t) => {
     const watched = await startFeed(t)
     await assertNotReady(watched, /not been read yet/)
@@ -149,10 +179,11 @@ describe('/readyz of push fails, and names the cause,', () => {
     assert.equal(await watched.readMetric('unsigned_prices'), 1)
 
     const acknowledged = await world.addPusher(feed, { acknowledgedRound: OBSERVED_AT / INTERVAL_MS })
+    const mistyped = await world.addPusher(feed, { acknowledgedRound: OBSERVED_AT, delayMs: 60 * MINUTE_MS })
     await world.run(MINUTE_MS)
     assert.match(acknowledged.pusher.status.problems.join(), /did not sign/)
     await world.run(8 * MINUTE_MS)
-    assert.deepEqual(acknowledged.pusher.status.problems, [])
+    assert.deepEqual([acknowledged.pusher.status.problems, mistyped.pusher.status.problems.length], [[], 1])
     await assertNotReady(watched, /did not sign/)
   })
 })
@@ -176,6 +207,15 @@ describe('/readyz of push', () => {
     assert.equal(text.match(/liar: oops/g)?.length, 2)
     assert.equal(text.match(/honest: it is down/g)?.length, 2)
     for (const line of text.trim().split('\n')) assert.match(line, /^ETH-USD 0x.{1,700}$/)
+  })
+
+  it('warns about a failing endpoint, and about unread events', async (t) => {
+    const watched = await startFeed(t, {
+      prepare: (world) => ({ servers: [world.addServer({ isDown: true }), world.addServer({ logBlocks: 0 })] }),
+    })
+    await watched.world.run(6 * MINUTE_MS)
+    await assertReady(watched)
+    assert.match((await watched.fetchReadiness()).text, /HTTP 503[^]*events have not been read/)
   })
 
   it('asks for confirmation of the signers that a node reports', async (t) => {

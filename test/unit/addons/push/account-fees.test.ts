@@ -95,6 +95,40 @@ describe('the fees of an account', () => {
     assert.ok(maxFeePerGas > 10n * GWEI && maxFeePerGas <= 20n * GWEI, `${maxFeePerGas}`)
   })
 
+  it('rise by only an eighth for a newer price, and the tip doubles for a stuck one', async () => {
+    const { clock, chain, account } = startAccount()
+    chain.tip = 8n * GWEI
+    const newer = createRequest(2)
+    for (const request of [createRequest(1), newer]) await account.send(request, createState(0n))
+    clock.compute(REPLACE_AFTER_MS)
+    await account.send(newer, createState(0n))
+    assert.deepEqual(
+      chain.sent.map(({ raw }) => raw.maxPriorityFeePerGas / GWEI),
+      [8n, 9n, 18n],
+    )
+  })
+
+  it('never include a tip above their limit', async () => {
+    const { chain, account } = startAccount()
+    chain.getRejection = () => 'HTTP 503'
+    await account.send(createRequest(1), createState(GWEI))
+    chain.tip = 100n * GWEI
+    await account.send({ ...createRequest(2), maxFee: MAX_COST }, createState(GWEI))
+    assert.equal(chain.sent.at(-1)?.raw.maxPriorityFeePerGas, 2n * GWEI)
+  })
+
+  it('are not signed again if no endpoint would accept them as a replacement, or if they are nearly the same', async () => {
+    for (const rejection of [undefined, 'HTTP 503']) {
+      const { clock, chain, account } = startAccount()
+      chain.getRejection = () => rejection
+      const request = { ...createRequest(1), maxFee: (MAX_COST * 111n) / 100n }
+      await account.send(request, createState(GWEI))
+      clock.compute(REPLACE_AFTER_MS)
+      await account.send(request, createState(GWEI + 1n))
+      assert.equal(new Set(chain.sent.map(({ hash }) => hash)).size, 1)
+    }
+  })
+
   it('do not rise within 30 seconds, or while there is no new block', async () => {
     const { clock, chain, account } = startAccount()
     const request = createRequest(1)

@@ -54,6 +54,11 @@ describe('groupByAccount', () => {
     assert.deepEqual(warnings.join().match(/0xfeed\d/g), ['0xfeed0', '0xfeed1'])
   })
 
+  it("uses all of a feed's endpoints, and its chain id", async () => {
+    assert.deepEqual((await group(createFeed(['a', 'b']))).hosts, [['a.invalid', 'b.invalid']])
+    await assert.rejects(group(createFeed(['a'], { chainId: 5n })), /chain 5 is expected/)
+  })
+
   it('warns before any endpoint has responded if the feeds specify their chain', async () => {
     const onEthereum = { chainId: 1n }
     const { warningsBeforePoll } = await group(createFeed(['a'], onEthereum), createFeed(['a', 'b'], onEthereum))
