@@ -9,6 +9,12 @@ export interface UpdateCost {
   readonly rollupFee: bigint
 }
 
+interface Update extends UpdateCost {
+  readonly nonce: bigint
+  /** On the monotonic clock. */
+  readonly atMs: number
+}
+
 interface ForecastInput {
   /** In wei. */
   readonly balance: bigint
@@ -24,20 +30,22 @@ interface ForecastInput {
 const TYPICAL_GAS = 50_000n
 /** The median of this many updates ignores one that was sent during a fee spike, and soon follows a lasting change. */
 const COST_SAMPLES = 3
+/** The samples are at least this far apart, so that a short fee spike affects only one of them. */
+const SAMPLE_SPACING_MS = 300_000
 
 /**
  * Predicts how long an account's balance will last. It uses the current base fee and not the one that the last update
  * paid, so that a fee spike affects the forecast only while it lasts.
  */
 export class BalanceForecast {
-  /** The account's price updates, oldest first. `atMs` is on the monotonic clock. */
-  #updates: readonly (UpdateCost & { readonly nonce: bigint; readonly atMs: number })[] = []
+  /** The account's price updates, oldest first. */
+  #updates: readonly Update[] = []
 
   /** Records a price update. A later call for the same nonce corrects it, because the chain executes only one of them. */
   record(nonce: bigint, cost: UpdateCost, nowMs: number): void {
     const updates = [...this.#updates.filter((update) => update.nonce !== nonce), { ...cost, nonce, atMs: nowMs }]
-    const firstSample = updates.length - COST_SAMPLES
-    this.#updates = updates.filter(({ atMs }, index) => atMs > nowMs - DAY_MS || index >= firstSample)
+    const samples = selectSamples(updates)
+    this.#updates = updates.filter((update) => update.atMs > nowMs - DAY_MS || samples.includes(update))
   }
 
   /**
@@ -47,7 +55,7 @@ export class BalanceForecast {
   getDays({ balance, baseFee, minTip, heartbeatsPerDay, nowMs }: ForecastInput): number | undefined {
     if (balance === 0n) return 0
 
-    const samples = this.#updates.slice(-COST_SAMPLES)
+    const samples = selectSamples(this.#updates)
     const costs = samples.length > 0 ? samples : [{ gas: TYPICAL_GAS, tip: minTip, rollupFee: 0n }]
     const fees = costs.map(({ gas, tip, rollupFee }) => gas * (baseFee + tip) + rollupFee)
     const medianFee = fees.toSorted((a, b) => Number(a - b))[Math.floor((fees.length - 1) / 2)] ?? 0n
@@ -56,4 +64,15 @@ export class BalanceForecast {
     const recentUpdates = this.#updates.filter(({ atMs }) => atMs > nowMs - DAY_MS)
     return Number(balance / medianFee) / Math.max(heartbeatsPerDay, recentUpdates.length)
   }
+}
+
+/** Returns the recent updates whose cost stands for that of future ones, newest first. */
+function selectSamples(updates: readonly Update[]): readonly Update[] {
+  const samples: Update[] = []
+  for (const update of updates.toReversed()) {
+    const laterMs = samples.at(-1)?.atMs ?? Infinity
+    if (update.atMs <= laterMs - SAMPLE_SPACING_MS) samples.push(update)
+    if (samples.length === COST_SAMPLES) break
+  }
+  return samples
 }

@@ -213,8 +213,11 @@ describe("the forecast of an account's balance", () => {
   })
 
   it('ignores a signer change', async () => {
-    const { account } = await startWithBalance()
+    const { chain, account } = await startWithBalance()
     await account.send({ ...createRequest(1), isOneOff: true, estimateGas: async () => 529_000n }, createState(GWEI))
+    assert.equal(account.balanceDays, 20)
+    chain.getReceipt = () => ({ status: '0x1', gasUsed: `0x${(529_000).toString(16)}` })
+    await account.settle(createState(GWEI, 1n))
     assert.equal(account.balanceDays, 20)
   })
 
@@ -225,6 +228,18 @@ describe("the forecast of an account's balance", () => {
     chain.getReceipt = () => ({ status: '0x1', gasUsed: `0x${(40_000).toString(16)}`, effectiveGasPrice, l1Fee })
     await account.settle(createState(GWEI, 1n))
     assert.equal(account.balanceDays, 5)
+  })
+
+  it('ignores the high tips of several updates within one fee spike', async () => {
+    const { clock, chain, account } = await startWithBalance()
+    await account.send(createRequest(0), createState(GWEI))
+    clock.compute(HOUR_MS)
+    chain.tip = 100n * GWEI
+    for (const round of [1, 2, 3]) {
+      await account.send(createRequest(round), createState(GWEI, BigInt(round)))
+      clock.compute(60_000)
+    }
+    assert.equal(account.balanceDays, 10 / 4)
   })
 
   it('ignores one high tip, and follows a lasting rise', async () => {
