@@ -25,6 +25,8 @@ export interface EndpointFailure {
    */
   readonly kind: 'failed-request' | 'no-progress' | 'wasted-fee'
   readonly reason: string
+  /** The hash of the pending transaction, if its wait is the only evidence against the endpoint. */
+  readonly stuckTransaction?: string | undefined
 }
 
 /** What is known about one RPC endpoint. Times are on the monotonic clock. */
@@ -40,10 +42,9 @@ export interface Endpoint {
   demotion?: Demotion | undefined
 }
 
-interface Demotion {
+interface Demotion extends EndpointFailure {
   /** Until when the other endpoints are preferred. */
   readonly untilMs: number
-  readonly reason: string
   /** Whether the endpoint's previous demotion ended less than an hour before this one began. */
   readonly isRepeated: boolean
 }
@@ -78,10 +79,10 @@ const BlockSchema = v.object({
 })
 const BaseFeeSchema = v.object({ baseFeePerGas: QuantitySchema })
 
-export function demote(endpoint: Endpoint, { kind, reason }: EndpointFailure, nowMs: number): void {
+export function demote(endpoint: Endpoint, failure: EndpointFailure, nowMs: number): void {
   const isRepeated = endpoint.demotion !== undefined && nowMs < endpoint.demotion.untilMs + HOUR_MS
-  const durationMs = isRepeated ? DEMOTION_MS[kind].repeated : DEMOTION_MS[kind].first
-  endpoint.demotion = { untilMs: nowMs + durationMs, reason, isRepeated }
+  const { first, repeated } = DEMOTION_MS[failure.kind]
+  endpoint.demotion = { ...failure, untilMs: nowMs + (isRepeated ? repeated : first), isRepeated }
 }
 
 export function isDemoted({ demotion }: Endpoint, nowMs: number): boolean {

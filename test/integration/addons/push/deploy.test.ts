@@ -193,6 +193,16 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
     assert.deepEqual([exitCode, await chain.callForNumber('eth_getTransactionCount', address, 'pending')], [1, 0n])
   })
 
+  it('suggests no --max-fee that only one endpoint asks for', async (t) => {
+    const { directory, chain, node, key } = await prepareCommand(t)
+    const rpc = await startRpcProxy(t, async (method, params) => ({
+      result: method === 'eth_maxPriorityFeePerGas' ? '0x48c27395000' : await chain.call(method, ...params),
+    }))
+    const args = ['deploy', '--rpc', chain.url, rpc.url, '--node', node.server.url, '--signers', SIGNERS.join()]
+    const { stderr } = await runProcess([...args, '--max-fee', '0.00001', ...key], { directory })
+    assert.match(stderr, /pass --max-fee 0\.0\d+ /)
+  })
+
   it('pays nothing if the feed would get no price, or if the fee exceeds --max-fee', async (t) => {
     const { directory, chain, node, address, key } = await prepareCommand(t)
     const strangers = [5, 6, 7].map((number) => testSigner(number).address)

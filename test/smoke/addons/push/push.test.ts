@@ -234,6 +234,58 @@ describe('push tries its second endpoint before it reports anything, if the firs
   })
 })
 
+describe('push with two endpoints', () => {
+  it('leaves a wrong nonce behind on a chain that produces blocks only for transactions', async (t) => {
+    const { world, sender } = await startFeed(t, {
+      setting: { isOnDemand: true },
+      prepare(started) {
+        // The chain produces no block for a transaction that it can't execute yet.
+        started.chain.isRunning = false
+        return {
+          servers: [started.addServer(BROKEN_ENDPOINTS['reports a nonce that is 500 too high']), started.server],
+        }
+      },
+    })
+    await world.run(3 * MINUTE_MS)
+    world.chain.isRunning = true
+    await world.run(INTERVAL_MS - 2 * MINUTE_MS)
+    assert.deepEqual([sender.pusher.status.acceptedPrices, sender.pusher.status.problems], [1, []])
+  })
+
+  it('does not blame the first one for slow transactions that the chain executes in the end', async (t) => {
+    const { world, sender } = await startFeed(t, {
+      prepare: (started) => ({ servers: [started.server, started.addServer({ logBlocks: 0 })] }),
+    })
+    const { status } = sender.pusher
+    for (const acceptedPrices of [1, 2]) {
+      // The endpoints accept the transaction, but it reaches the block producer only when its fees have risen.
+      const { replaced } = status.transactions
+      const send = t.mock.method(world.chain, 'send', async () => '0x')
+      while (!sender.account.isPending) await world.run(10_000)
+      await world.run(15_000)
+      send.mock.restore()
+      await world.run(MINUTE_MS)
+      assert.deepEqual([status.acceptedPrices, status.transactions.replaced], [acceptedPrices, replaced + 1])
+    }
+    await world.run(7 * MINUTE_MS)
+    assert.deepEqual(status.warnings, [])
+  })
+
+  for (const position of [0, 1]) {
+    it(`suggests no --max-fee that only endpoint ${position + 1} asks for`, async (t) => {
+      const { world, fetchReadiness } = await startFeed(t, {
+        maxFee: 1n,
+        prepare(started) {
+          const broken = started.addServer(BROKEN_ENDPOINTS['suggests a tip of 5,000 gwei'])
+          return { servers: [started.server].toSpliced(position, 0, broken) }
+        },
+      })
+      await world.run(30_000)
+      assert.match((await fetchReadiness()).text, /pass --max-fee 0\.000\d /)
+    })
+  }
+})
+
 describe('a transaction that reverts', () => {
   it('is not counted as a price, and the next one uses another endpoint', async (t) => {
     const { world, sender } = await startFeed(t, {
