@@ -3,13 +3,14 @@ import { describe, it } from 'node:test'
 import { Chain } from '../../../../src/addons/push/chain.ts'
 import { FeedState } from '../../../../src/addons/push/feed-state.ts'
 import { startHealthServer } from '../../../../src/addons/push/health-server.ts'
+import { PinnedNetwork } from '../../../../src/addons/push/pinned-network.ts'
 import { type PushOptions, startPush } from '../../../../src/addons/push/push.ts'
 import { ChainError } from '../../../../src/core/sources/chain/chain-client.ts'
 import { SecretValue } from '../../../../src/lib/secrets/secret-value.ts'
 import { DAY_MS } from '../../../../src/lib/time.ts'
 import { DEVIATION_SCALE } from '../../../../src/protocol/network.ts'
 import { encodeSubmitCalldata } from '../../../../src/protocol/proofs/price-calldata.ts'
-import { BROKEN_ENDPOINTS } from '../../../helpers/addons/push/broken-endpoints.ts'
+import { BROKEN_ENDPOINTS, failMethod } from '../../../helpers/addons/push/broken-endpoints.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { MINUTE_MS, startFeed } from '../../../helpers/addons/push/watched-feed.ts'
 import { firstVersion } from '../../../helpers/agreements/members/version-chains.ts'
@@ -161,10 +162,39 @@ describe('push obeys', () => {
       await world.run(MINUTE_MS + 20_000)
       const isOutdated = signerCount === 4
       assert.equal(sender.pusher.state.signers?.signers.length, signerCount)
+      assert.equal(sender.pusher.status.acceptedPrices, isOutdated ? 0 : 1)
       assert.equal(/still missing the signer list/.test(sender.pusher.status.problems.join()), isOutdated)
       assert.equal((await readMetric('outdated_signers_seconds')) !== 0, isOutdated)
     })
   }
+})
+
+describe('push --pin', () => {
+  const larger = firstVersion([alice, bob, carol, dave, testSigner(5)].map((signer) => [signer, '']))
+  const pinned = { pin: larger.id, prepare: (world: PushWorld): void => void (world.versions = [larger]) }
+
+  it('leaves a change of signers out of the forecast', async (t) => {
+    const { world, sender, readMetric } = await startFeed(t, { ...pinned, delayMs: DAY_MS, heartbeatMs: DAY_MS / 20 })
+    await world.run(MINUTE_MS)
+    assert.equal(sender.pusher.status.transactions.taken, 1)
+    // One ether pays for 20,000 typical updates at 1 gwei.
+    assert.equal(Math.round((await readMetric('balance_days')) ?? 0), 1_000)
+  })
+
+  it('lets no price overtake a change of signers whose request has failed', async (t) => {
+    const { world, sender } = await startFeed(t, pinned)
+    Object.assign(world.server.behaviour, failMethod('eth_estimateGas', 'no estimates'))
+    const send = t.mock.method(sender.account, 'send')
+    await world.run(20_000)
+    assert.deepEqual(new Set(send.mock.calls.map((call) => call.arguments[0].isOneOff)), new Set([true]))
+  })
+
+  it('starts no refresh of the versions while the last one is running', async (t) => {
+    const refresh = t.mock.method(PinnedNetwork.prototype, 'refresh', () => new Promise(() => undefined))
+    const { world } = await startFeed(t, pinned)
+    await world.run(20_000)
+    assert.equal(refresh.mock.callCount(), 1)
+  })
 })
 
 describe('push --pin sends no change of signers', () => {

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { PriceError, toPriceError } from '../../../../src/client/price-error.ts'
+import { DAY_MS } from '../../../../src/lib/time.ts'
 import { fromHex, toHex } from '../../../../src/protocol/hex.ts'
+import { DEVIATION_SCALE } from '../../../../src/protocol/network.ts'
 import { failMethod } from '../../../helpers/addons/push/broken-endpoints.ts'
 import { MINUTE_MS, type WatchedFeed, startFeed } from '../../../helpers/addons/push/watched-feed.ts'
 import { firstVersion } from '../../../helpers/agreements/members/version-chains.ts'
@@ -164,10 +166,27 @@ describe('/readyz of push fails, and names the cause,', () => {
     assert.equal(watched.sender.pusher.status.transactions.sent, 1)
   })
 
+  it('only for the failed poll if a pending transaction can no longer be followed', async (t) => {
+    const watched = await startFeed(t)
+    watched.world.chain.isRunning = false
+    await watched.world.run(20_000)
+    watched.world.server.behaviour.isDown = true
+    await watched.world.run(MINUTE_MS)
+    await assertNotReady(watched, /has been due since .*HTTP 503/)
+  })
+
   it('if no versions lead to --pin', async (t) => {
     const watched = await startFeed(t, { pin: VERSION.id })
     await watched.world.run(2 * MINUTE_MS)
     await assertNotReady(watched, /lead to --pin/)
+  })
+
+  it('after it has replaced a forged price that needed no other update', async (t) => {
+    const watched = await startFeed(t, { heartbeatMs: DAY_MS, deviation: 10_000n * DEVIATION_SCALE, isOwner: false })
+    await forgePrice(watched.world.chain.dev, watched.feed, { observedAt: OBSERVED_AT })
+    await watched.world.run(INTERVAL_MS + MINUTE_MS)
+    await assertNotReady(watched, /did not sign/)
+    assert.equal(watched.sender.pusher.status.acceptedPrices, 1)
   })
 
   it('if the feed stores a forged price, until it is replaced and acknowledged', async (t) => {
@@ -207,6 +226,19 @@ describe('/readyz of push', () => {
     assert.equal(text.match(/liar: oops/g)?.length, 2)
     assert.equal(text.match(/honest: it is down/g)?.length, 2)
     for (const line of text.trim().split('\n')) assert.match(line, /^ETH-USD 0x.{1,700}$/)
+  })
+
+  it('suggests a --max-fee that rises with the fees, and does not fall again', async (t) => {
+    const { world, fetchReadiness, readMetric } = await startFeed(t, { maxFee: 1n })
+    const suggestions: number[] = []
+    for (const tip of [0n, 10n ** 12n, 0n]) {
+      world.server.behaviour.suggestedTip = tip
+      await world.run(15_000)
+      suggestions.push(Number(/pass --max-fee (\S+)/.exec((await fetchReadiness()).text)?.[1]))
+    }
+    const [low = NaN, high = NaN, last] = suggestions
+    assert.ok(low < high && last === high, suggestions.join())
+    assert.ok(((await readMetric('due_seconds')) ?? 0) > 30)
   })
 
   it('warns about a failing endpoint, and about unread events', async (t) => {

@@ -188,8 +188,8 @@ describe("a rollup's L1 fee", () => {
 })
 
 /** The account can pay for 1,000,000 gas at 1 gwei, and has one heartbeat per day. */
-async function startWithBalance(): Promise<ReturnType<typeof startAccount>> {
-  const started = startAccount()
+async function startWithBalance(chainId?: bigint): Promise<ReturnType<typeof startAccount>> {
+  const started = startAccount(chainId)
   await started.account.readState(createState(GWEI).block)
   started.account.pushesPerDay = 1
   started.account.balance = 1_000_000n * GWEI
@@ -202,6 +202,12 @@ describe("the forecast of an account's balance", () => {
     assert.equal(account.balanceDays, 20)
     await account.readState(createState(0n).block)
     assert.deepEqual([account.balance, account.balanceDays], [0n, 0])
+  })
+
+  it("includes Polygon's minimum tip of 25 gwei before the first update", async () => {
+    const { account } = await startWithBalance(137n)
+    account.balance = 26n * 50_000n * GWEI
+    assert.equal(account.balanceDays, 1)
   })
 
   it("counts the last day's updates, but at least the heartbeats", async () => {

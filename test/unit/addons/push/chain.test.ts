@@ -141,6 +141,16 @@ describe('Chain', () => {
     })
   }
 
+  it('pardons an endpoint only for the transaction that was stuck', async () => {
+    const { chain, select } = start({}, {})
+    await select()
+    chain.demoteEndpoint({ kind: 'no-progress', reason: 'the reason', stuckTransaction: '0x1' })
+    chain.pardonEndpoints(['0x2'])
+    assert.equal(await select(), 'b')
+    chain.pardonEndpoints(['0x1', '0x3'])
+    assert.equal(await select(), 'a')
+  })
+
   it('blames no endpoint if all that respond fail', async () => {
     const { chain, select, demote } = start({}, {}, { aheadMs: -HOUR_MS })
     await select()
