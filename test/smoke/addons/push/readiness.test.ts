@@ -7,7 +7,6 @@ import { DEVIATION_SCALE } from '../../../../src/protocol/network.ts'
 import { failMethod } from '../../../helpers/addons/push/broken-endpoints.ts'
 import { MINUTE_MS, type WatchedFeed, startFeed } from '../../../helpers/addons/push/watched-feed.ts'
 import { firstVersion } from '../../../helpers/agreements/members/version-chains.ts'
-import { forgePrice } from '../../../helpers/chain/forge-price.ts'
 import type { PushWorld } from '../../../helpers/chain/push-world.ts'
 import {
   INTERVAL_MS,
@@ -182,17 +181,20 @@ describe('/readyz of push fails, and names the cause,', () => {
   })
 
   it('after it has replaced a forged price that needed no other update', async (t) => {
-    const watched = await startFeed(t, { heartbeatMs: DAY_MS, deviation: 10_000n * DEVIATION_SCALE, isOwner: false })
-    await forgePrice(watched.world.chain.dev, watched.feed, { observedAt: OBSERVED_AT })
+    const watched = await startFeed(t, {
+      heartbeatMs: DAY_MS,
+      deviation: 10_000n * DEVIATION_SCALE,
+      isOwner: false,
+      isForged: true,
+    })
     await watched.world.run(INTERVAL_MS + MINUTE_MS)
     await assertNotReady(watched, /did not sign/)
     assert.equal(watched.sender.pusher.status.acceptedPrices, 1)
   })
 
   it('if the feed stores a forged price, until it is replaced and acknowledged', async (t) => {
-    const watched = await startFeed(t, { delayMs: 60 * MINUTE_MS, isOwner: false })
+    const watched = await startFeed(t, { delayMs: 60 * MINUTE_MS, isOwner: false, isForged: true })
     const { world, feed } = watched
-    await forgePrice(world.chain.dev, feed, { observedAt: OBSERVED_AT })
     await world.run(2 * MINUTE_MS)
     await assertNotReady(watched, /did not sign/)
     assert.equal(await watched.readMetric('unsigned_prices'), 1)
