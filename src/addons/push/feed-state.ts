@@ -18,7 +18,7 @@ import {
   type SignersWithOwner,
 } from './feed-contract.ts'
 import { type FeedOptions, validateFeedOptions } from './feed-options.ts'
-import { fetchPriceSigners, type fetchVersions, type requestNode } from './node-requests.ts'
+import { MAX_RESPONSE_BYTES, fetchPriceSigners, type fetchVersions, type requestNode } from './node-requests.ts'
 import { formatOutsideText } from './outside-text.ts'
 import { PinnedNetwork, type SignerPeriod, areSameSigners } from './pinned-network.ts'
 import { getToleratedAgeMs } from './submission-window.ts'
@@ -161,8 +161,9 @@ export class FeedState {
 
     const { pair, source, ...terms } = this.constants
     const { signers, minimum } = this.signers
+    const clientOptions = getClientOptions(nodes, { maxResponseBytes: MAX_RESPONSE_BYTES })
     try {
-      const price = await this.#components.latestPrice(pair, { ...getClientOptions(nodes), signers, minimum, ...terms })
+      const price = await this.#components.latestPrice(pair, { ...clientOptions, signers, minimum, ...terms })
       this.lastVerifiedSigners = { signers, minimum }
       if (price.source !== source) {
         this.recordProblem('nodes', `the network's source is ${price.source}, but this feed only accepts ${source}`)

@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict'
 import { createServer } from 'node:http'
 import { describe, it } from 'node:test'
+import type { FeedOptions } from '../../../../src/addons/push/feed-options.ts'
+import { type FeedComponents, FeedState } from '../../../../src/addons/push/feed-state.ts'
 import { NodeRequestError, fetchPriceSigners, requestNode } from '../../../../src/addons/push/node-requests.ts'
 import { type PriceLookup, lookUpPrice } from '../../../../src/addons/push/signed-price-lookup.ts'
 import { toProvisionalFields } from '../../../../src/api/formats/price-json.ts'
+import { latestPrice } from '../../../../src/client/index.ts'
+import { systemClock } from '../../../../src/lib/clock.ts'
 import { startListening } from '../../../../src/lib/http/http-server.ts'
 import { MAX_SIGNATURES } from '../../../../src/protocol/network.ts'
 import { verificationCurve } from '../../../../src/protocol/recover-address.ts'
@@ -70,7 +74,14 @@ describe('a dishonest node', () => {
     const listener = createServer((_request, response) => response.end(`[]${' '.repeat(8_000_000)}`))
     const server = await startListening(listener, 'the node', { host: '127.0.0.1', port: 0 })
     defer(t, () => server.close())
-    await assert.rejects(requestNode(server.url, '/v1/network/versions'), { code: 'malformed-response' })
+    await assert.rejects(requestNode(server.url, '/v1/network/versions'), { code: 'request-failed' })
+
+    const components = { clock: systemClock, latestPrice } as FeedComponents
+    const state = new FeedState(components, { nodes: [server.url] as readonly string[] } as FeedOptions)
+    state.constants = { ...LOOKUP.feed, maxAgeMs: INTERVAL_MS }
+    state.signers = { signers: [alice.address], minimum: 1, owner: alice.address }
+    await state.readNodes()
+    assert.match(state.problems.get('nodes')?.message ?? '', /8000000/)
   })
 })
 
