@@ -21,7 +21,10 @@ const BACK_UP = GUIDE.getBlock('## Back up the cluster').trim()
 const CRON_BACKUP = GUIDE.getBlock('Add these lines to your crontab').replace('0 3 * * *', '').replace('/path/to/', '')
 const RESTORE = GUIDE.getBlock('## Restore the cluster').replace('backups/FOLDER\n', '')
 const CREATE_READER = new Document('docs/compose-recipes.md').getBlock('## Connect an application')
-const CRON_CHECK = new Document('docs/operations.md').getBlock('With Docker Compose').replace('*/10 * * * *', '')
+const [CRON_CHECK = '', CRON_WARNINGS = ''] = new Document('docs/operations.md')
+  .getBlock('With Docker Compose')
+  .split('\n')
+  .map((line) => line.replace(/^(?:\S+ +){5}/, ''))
 const DELETE_CLUSTER = "docker compose --profile '*' down --volumes --remove-orphans"
 const READ_SETUP = 'grep ^GP_ .env; cat docker/prometheus.yml; docker compose exec -T node1 cat /signers/signers.txt'
 const LIST_DATABASES =
@@ -91,12 +94,15 @@ it('a Compose cluster', { skip, timeout: 3_000_000 }, async (t) => {
     await clone.addSettings(stripBackticks(GUIDE.getTable('## Change a setting')[0]?.[1]))
     await clone.run(START)
     await waitForNewPrice("pair = 'BTC-USD'")
+    const readMail = () => clone.run(`exec 2>&1; ${CRON_WARNINGS} || true`)
+    await until(async () => (await readMail()) === '', 'the restarted cluster has no warning', PATIENCE)
     await clone.run(GUIDE.getBlock('## Save a receipt'))
     await clone.run(`${BACK_UP}; mv backups/* ../four-signers`)
 
     // Such a price is below the later quorum.
     await clone.run('docker compose stop node4')
     await waitForNewPrice('signer_count = 3')
+    await until(async () => (await readMail()).includes(' offline'), 'the warning is mailed', PATIENCE)
 
     await clone.addFifthService()
     await clone.run(SIMULATE + GUIDE.getIndentedBlock('## Add a fifth signer'))
