@@ -81,7 +81,7 @@ describe('a dishonest node', () => {
     state.constants = { ...LOOKUP.feed, maxAgeMs: INTERVAL_MS }
     state.signers = { signers: [alice.address], minimum: 1, owner: alice.address }
     await state.readNodes()
-    assert.match(state.problems.get('nodes')?.message ?? '', /8000000/)
+    assert.match(state.problems.get('nodes')?.message ?? '', /larger than 8000000 bytes/)
   })
 })
 
