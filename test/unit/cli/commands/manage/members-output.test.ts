@@ -134,5 +134,6 @@ describe('the member list', () => {
     const text = formatListing({ requests, online: requests.map(({ signer }) => signer) }, 80)
     const ids = requests.map(({ signer }) => signer.slice(0, 10)).join(' ')
     assert.ok(text.includes(`gossip-price members add ${ids}\n`), text)
+    assert.match(text, /^Anybody .{1,72}$/m)
   })
 })
