@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
+import { createServer as createHttpServer } from 'node:http'
 import { type ServerOptions, createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { describe, it } from 'node:test'
 import { getConnectionAdvice } from '../../../../src/cli/connect/connection-advice.ts'
 import { NodeApi } from '../../../../src/cli/connect/node-api.ts'
+import { sendNodeRequest } from '../../../../src/lib/http/node-http.ts'
+import { startListening } from '../../../../src/lib/http/http-server.ts'
 import { defer } from '../../../helpers/defer.ts'
 import { serve } from '../../../helpers/lib/http/password-server.ts'
 import { createLookupError, mockSlowDns } from '../../../helpers/lib/slow-dns.ts'
@@ -69,5 +72,16 @@ describe('the advice for a node that refuses its host name', () => {
   it('mentions GP_HTTPHOSTS', async (t) => {
     const { host } = await serve(t, (_, response) => response.writeHead(421).end())
     await assert.rejects(new NodeApi(`http://${host}`).get('/v1/network'), /GP_HTTPHOSTS/)
+  })
+})
+
+it('the advice for a response that is too large names the limit, and does not suggest waiting', async (t) => {
+  const listener = createHttpServer((_request, response) => response.end('x'.repeat(11)))
+  const server = await startListening(listener, 'the node', { host: '127.0.0.1', port: 0 })
+  defer(t, () => server.close())
+  const url = new URL(server.url)
+  await assert.rejects(sendNodeRequest(url, { maxResponseBytes: 10 }), (error) => {
+    assert.match(getConnectionAdvice(error, url), /^the response is larger than 10 bytes: check the URL/)
+    return true
   })
 })
