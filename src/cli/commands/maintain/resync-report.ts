@@ -1,4 +1,5 @@
 import { MERGE_BACKUP_SECTION } from '../../../lib/manual-links.ts'
+import { groupIntoRanges } from '../../../lib/ranges.ts'
 import { formatCount, formatList } from '../../../lib/text.ts'
 import type { PeerResult, ResyncReport } from '../../../node/resync.ts'
 import { EXIT_CODES } from '../../../node/runtime/stop-signals.ts'
@@ -52,13 +53,8 @@ export function sortResyncFindings(
 }
 
 function formatIncompleteDays({ incompleteDays, network }: ResyncReport): string {
-  const periods: { readonly first: DayNumber; last: DayNumber }[] = []
-  for (const day of incompleteDays) {
-    const period = periods.at(-1)
-    if (period?.last === day - 1) period.last = day
-    else periods.push({ first: day, last: day })
-  }
-  const names = periods.map(({ first, last }) => formatDayRange(first, last, network))
+  const periods = groupIntoRanges(incompleteDays)
+  const names = periods.map(({ first, last }) => formatDayRange(first as DayNumber, last as DayNumber, network))
   return `${formatCount(incompleteDays.length, 'signed day')} (${formatList(names, MAX_LISTED_PERIODS)})`
 }
 
