@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdir, rm } from 'node:fs/promises'
+import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import {
@@ -8,8 +8,6 @@ import {
   writeNetwork,
 } from '../../../../src/agreements/members/saved-network.ts'
 import { choosePrices } from '../../../../src/cli/cluster/cluster-prices.ts'
-import { NodeDisk } from '../../../../src/db/disk/node-disk.ts'
-import { addQuorumChange } from '../../../../src/db/disk/sqlite-quorums.ts'
 import { systemClock } from '../../../../src/lib/clock.ts'
 import { firstVersion } from '../../../helpers/agreements/members/version-chains.ts'
 import { responders, startCoinbaseMock } from '../../../helpers/core/sources/coinbase-mock.ts'
@@ -18,7 +16,7 @@ import { alice } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
 
-test('a cluster falls back to simulated prices until it has run a real network, and refuses them once it is bound', async (t) => {
+test('a cluster simulates prices only on request, and not once it is bound to a real network', async (t) => {
   const components = { clock: systemClock, logger: new RecordingLogger() }
   const dataDir = await temporaryDirectory(t)
   const directory = join(dataDir, 'node2')
@@ -32,12 +30,6 @@ test('a cluster falls back to simulated prices until it has run a real network, 
     return choice.isSimulated
   }
 
-  function recordRun(network: string): void {
-    const disk = new NodeDisk(components, { directory })
-    disk.quorums.replace(network, addQuorumChange([], { minimumSigners: 3, nowMs: 0, intervalMs: 10_000 }))
-    disk.close()
-  }
-
   async function saveVersion(network: string, source: string): Promise<void> {
     const pin = { kind: 'founder', founder: alice.address } as const
     const invited = acceptInvitation({ network, pin, addresses: [], networkKey: undefined }, '')
@@ -45,33 +37,28 @@ test('a cluster falls back to simulated prices until it has run a real network, 
     await writeNetwork(directory, { ...invited, chain })
   }
 
-  assert.equal(await isSimulated(), true)
-  await mkdir(directory)
-  recordRun('test-network-simulated')
-  await saveVersion('test-network-simulated', 'simulated')
-  assert.equal(await isSimulated(), true)
-  recordRun('test-network')
-  await writeNetwork(directory, createConfiguredNetwork(createSettings([alice]), undefined))
   assert.equal(await isSimulated(), false)
+  await mkdir(directory)
+  await saveVersion('test-network-simulated', 'simulated')
+  assert.equal(await isSimulated(), false)
+  await writeNetwork(directory, createConfiguredNetwork(createSettings([alice]), undefined))
   assert.equal(await isSimulated(true), true)
 
-  // A signed version is enough, even if the node has lost its history.
-  await rm(join(directory, 'node.sqlite'))
   await saveVersion('test-network', 'coinbase')
   assert.equal(await isSimulated(), false)
   await assert.rejects(isSimulated(true), { code: 'bad-configuration' })
 })
 
-test('a misspelled pair is named as the cause, and does not keep the other pairs from getting real prices', async (t) => {
+test('a misspelled pair is named as the cause', async (t) => {
   const components = { clock: systemClock, logger: new RecordingLogger() }
   const options = { nodes: 1, dataDir: await temporaryDirectory(t) }
   const exchange = await startCoinbaseMock()
   t.after(() => exchange.close())
   exchange.always(responders.ok())
 
-  for (const [pairs, isSimulated] of Object.entries({ 'ETH-UDS,ETH-USD': false, 'ETH-UDS': true })) {
+  for (const pairs of ['ETH-UDS,ETH-USD', 'ETH-UDS']) {
     const choice = await choosePrices(components, options, { GP_PRICEURL: exchange.url, GP_PAIRS: pairs })
     assert.match(choice.sourceWarning ?? '', /^[^:]*ETH-UDS:/)
-    assert.equal(choice.isSimulated, isSimulated)
+    assert.equal(choice.isSimulated, false)
   }
 })

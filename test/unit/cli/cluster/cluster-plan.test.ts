@@ -24,6 +24,15 @@ describe('the processes of a cluster', () => {
     for (const node of nodes) assert.deepEqual(node, bootstrap)
   })
 
+  it('get a safe quorum from six signers on, unless the user has set one', () => {
+    function planQuorum(nodes: number, env = {}) {
+      const plan = { options: { nodes, dataDir: 'data' }, env, simulatedUrl: undefined, databaseUrl: '', signers: [] }
+      return [...new Set(planProcesses({ ...plan, firstPort: 8000 }).map((node) => node.env['GP_MINIMUMSIGNERCOUNT']))]
+    }
+    assert.deepEqual([planQuorum(5), planQuorum(6), planQuorum(7)], [[undefined], ['4'], ['5']])
+    assert.deepEqual(planQuorum(6, { GP_MINIMUMSIGNERCOUNT: '5' }), ['5'])
+  })
+
   it('have their own keys, directories and signers, regardless of the environment', () => {
     const env = { GP_DATADIR: '/mnt/data', GP_SIGNERS: ' ', GP_PAIRS: 'BTC-USD', GP_KEYFILE: 'key.json' }
     assert.deepEqual(listUnusedVariables(env), ['GP_DATADIR', 'GP_KEYFILE'])
