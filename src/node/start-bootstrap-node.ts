@@ -34,7 +34,7 @@ export async function startBootstrapNode(initialContext: NodeContext): Promise<R
   peers.start()
 
   if (settings.signers.open) {
-    logger.info('GP_SIGNERS is not set: each node is shown as it describes itself, and no status is forwarded')
+    logger.info('GP_SIGNERS lists no signers: each node is shown as it describes itself, and no status is forwarded')
   }
   logger.info('the bootstrap node is listening; other nodes can join through any of these addresses', { addresses })
   return node

@@ -10,8 +10,8 @@ import {
 } from '../../protocol/signer-set.ts'
 import type { Round } from '../../protocol/statement.ts'
 
-export function formatSignersVariable({ entries }: SignerSet): string {
-  return `GP_SIGNERS=${entries.map(formatSignerEntry).join(',')}`
+export function formatSignersVariable({ open, entries }: SignerSet): string {
+  return `GP_SIGNERS=${open ? 'anyone' : entries.map(formatSignerEntry).join(',')}`
 }
 
 /** Lists a key for a range of rounds. It is merged with those of the key's entries that it touches, because entries must not overlap. */
