@@ -26,7 +26,6 @@ import type { NetworkSettings } from '../../../src/protocol/network.ts'
 import { ANYONE } from '../../../src/protocol/signer-set.ts'
 import { RecordingCounters, RecordingLogger } from '../recorders.ts'
 import { until } from '../until.ts'
-import { NO_RECENT_BOOT } from '../no-guards.ts'
 
 export const TOPIC = '/gossip-price/1/test'
 const SETTINGS: NetworkSettings = {
@@ -102,7 +101,6 @@ export class Libp2pNetwork {
     const dataDir = options.dataDir ?? (await this.createDataDir())
     const node = await startNode(
       {
-        ...NO_RECENT_BOOT,
         ...noopMetrics,
         logger: new RecordingLogger(),
         clock: systemClock,

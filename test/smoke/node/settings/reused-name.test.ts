@@ -13,7 +13,6 @@ import { requireNoNetwork } from '../../../../src/node/settings/keystore-network
 import { createConfiguredVersion, getVersionChange } from '../../../../src/protocol/members/network-version.ts'
 import { defer } from '../../../helpers/defer.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
-import { NO_RECENT_BOOT } from '../../../helpers/no-guards.ts'
 import { alice, bob, testCurve } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
@@ -30,7 +29,7 @@ it("a founder who reuses a network's name has her key bound to the new network o
     GP_HTTPADDR: '',
   })
   const logger = new RecordingLogger()
-  const components = { ...noopMetrics, ...NO_RECENT_BOOT, clock: new ManualClock(), random: () => 0, logger }
+  const components = { ...noopMetrics, clock: new ManualClock(), random: () => 0, logger }
   const shutdown = new Shutdown()
   const invitation = Promise.withResolvers<string>()
 

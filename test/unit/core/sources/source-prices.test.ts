@@ -9,7 +9,7 @@ import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { SETTINGS } from '../../../helpers/p2p/test-sync.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { ScriptedFeed, failWith, returnPrices } from '../../../helpers/core/sources/scripted-feed.ts'
-import { NO_SOURCE_CLOCK, NO_RECENT_BOOT } from '../../../helpers/no-guards.ts'
+import { NO_SOURCE_CLOCK } from '../../../helpers/no-guards.ts'
 
 const NAMES = ['coinbase', 'kraken', 'bitstamp', 'gemini']
 const never = new AbortController().signal
@@ -130,7 +130,7 @@ it("warns if a network's signed source gives the prices from GP_PRICEURL another
   const warningCounts = ['kraken', 'uniswap-v3', 'coinbase', 'acme'].map((source) => {
     const logger = new RecordingLogger()
     const settings = createFixedSettings({ ...SETTINGS, source })
-    const options = { ...NO_RECENT_BOOT, sources: ['coinbase'], priceUrl: new URL('http://127.0.0.1:9'), settings }
+    const options = { sources: ['coinbase'], priceUrl: new URL('http://127.0.0.1:9'), settings }
     createNetworkSource({ clock: new ManualClock(), logger }, options)
     return logger.at('warn').length
   })
@@ -140,7 +140,7 @@ it("warns if a network's signed source gives the prices from GP_PRICEURL another
 it('uses no real exchange in a simulated network', () => {
   const simulated = { ...SETTINGS, network: 'acme-simulated', source: 'simulated' }
   const isUsable = [undefined, new URL('http://127.0.0.1:9')].map((priceUrl) => {
-    const options = { ...NO_RECENT_BOOT, sources: ['coinbase'], priceUrl, settings: createFixedSettings(simulated) }
+    const options = { sources: ['coinbase'], priceUrl, settings: createFixedSettings(simulated) }
     const prices = createNetworkSource({ clock: new ManualClock(), logger: new RecordingLogger() }, options)
     return prices.getSourceProblem(simulated) === undefined
   })

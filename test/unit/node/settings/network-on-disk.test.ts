@@ -25,7 +25,6 @@ import { createSavedNetwork } from '../../../helpers/agreements/members/half-sig
 import { firstVersion } from '../../../helpers/agreements/members/version-chains.ts'
 import { defer } from '../../../helpers/defer.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
-import { NO_RECENT_BOOT } from '../../../helpers/no-guards.ts'
 import { alice, bob, testCurve } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
@@ -48,7 +47,7 @@ async function setUp(t: TestContext) {
   const onFatal = (error: Error): void => void fatalErrors.push(error)
 
   async function enter() {
-    const components = { ...noopMetrics, ...NO_RECENT_BOOT, clock: new ManualClock(), random: () => 0, logger, onFatal }
+    const components = { ...noopMetrics, clock: new ManualClock(), random: () => 0, logger, onFatal }
     const shutdown = new Shutdown()
     defer(t, () => shutdown.run({ logger }))
     const config = requireConfig({ ...ENV, GP_DATADIR: dataDir })

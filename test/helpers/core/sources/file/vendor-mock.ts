@@ -79,6 +79,8 @@ export async function startVendorMock(t: TestContext, getNowMs = Date.now) {
     const { pathname, searchParams, href } = new URL(request.url ?? '', 'http://127.0.0.1')
     const [, name = ''] = pathname.split('/')
     requests.push(href)
+    // The tests' manual clocks would contradict the real time.
+    response.sendDate = false
     const override = overrides.get(name)
     if (override !== undefined) return override(request, response)
 
