@@ -28,7 +28,7 @@ export function waitUntilQueued(database: TestDatabase, text: string): Promise<n
   return until(async () => (await database.query<{ pid: number }>(select, [text]))[0]?.pid, `${text} waits for a lock`)
 }
 
-/** Starts an index build without a lock timeout and disconnects, as `migrate` of release 1.6 does. Returns the reader that holds it up. */
+/** Starts an index build without a lock timeout and disconnects, as an administrator's `psql` might. Returns the reader that holds it up. */
 export async function leaveWaitingBuild(database: TestDatabase): Promise<OpenTransaction> {
   await database.query('DROP INDEX IF EXISTS prices_of_pair')
   const reader = await openTransaction(database)

@@ -196,7 +196,7 @@ it('all tables, views and columns have a comment in the database', async (t) => 
   const database = await createTestDatabase(t)
   const undescribed = await database.query(`
     SELECT relname FROM pg_class
-    WHERE relnamespace = 'public'::regnamespace AND relkind IN ('r', 'v') AND relname <> 'pgmigrations'
+    WHERE relnamespace = 'public'::regnamespace AND relkind IN ('r', 'v')
       AND obj_description(oid, 'pg_class') IS NULL
     UNION ALL
     SELECT attname FROM pg_attribute
