@@ -27,7 +27,7 @@ id=$(curl -fsS --max-time 30 "$prices/latest?format=csv&pair=$pair" | sed 1d | c
 
 trap 'rm -f "$file"' EXIT
 curl -fsS --max-time 30 -o "$file" "$prices/$id/receipt" || fail "failed to download the receipt from $prices/$id/receipt"
-"$command" verify "$file" --signers "$signers" --threshold "${MINIMUM:-3}" --network "${NETWORK:-gossip-price}" ||
+"$command" verify "$file" --signers "$signers" ${MINIMUM:+--threshold "$MINIMUM"} --network "${NETWORK:-gossip-price}" ||
   fail 'the receipt was not verified, so it is not saved'
 mv "$file" "$name.html"
 echo "saved: $name.html"

@@ -137,7 +137,6 @@ const COMMANDS = [
   'prices --daily --from 2025-01-01 --to 2025-01-13 --json',
   'prices --daily --from 2025-01-01 --to 2025-01-13 --timezone Asia/Tokyo --csv',
   'members --json',
-  'verify --json',
   `verify --pin ${PIN} --stamp-roots {roots} --json`,
   `verify --pin ${PIN} --url {url} --json`,
   // One signer is missing from this list, so the check fails.

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
-import { startControlServer } from '../../../src/agreements/members/control-socket.ts'
+import { type RowQuorumLookup, startControlServer } from '../../../src/agreements/members/control-socket.ts'
 import { getDayOfRound, getFirstRoundOfDay } from '../../../src/protocol/days/day-record.ts'
 import type { SignedVersion } from '../../../src/protocol/members/version-chain.ts'
 import { defer } from '../../helpers/defer.ts'
@@ -12,7 +12,7 @@ import { openPriceTable } from '../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../helpers/recorders.ts'
 import { runCli } from '../../helpers/cli/run-cli.ts'
 import { signDay } from '../../helpers/protocol/signed-days.ts'
-import { INTERVAL_MS, alice, bob, carol, testSigner } from '../../helpers/protocol/statements.ts'
+import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, round, testSigner } from '../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 import { TestControl, testMembership } from '../../helpers/agreements/members/test-membership.ts'
 import { TEST_CHAIN } from '../../helpers/agreements/members/version-chains.ts'
@@ -27,7 +27,7 @@ const STATIC_NETWORK = testMembership({
 })
 
 /** A database with one good row, and the control socket of a node that writes to it, where `npm start` would put it. */
-async function startLocalNode(t: TestContext, control: TestControl | undefined) {
+async function startLocalNode(t: TestContext, control: TestControl | undefined, getRowQuorum?: RowQuorumLookup) {
   const database = await createTestDatabase(t)
   const table = openPriceTable(database)
   await table.write([priceRow()])
@@ -37,7 +37,7 @@ async function startLocalNode(t: TestContext, control: TestControl | undefined) 
   const connection = { network: NETWORK, databaseUrl: database.url }
   const server = await startControlServer(
     { logger: new RecordingLogger() },
-    { directory: dataDir, control, connection },
+    { directory: dataDir, control, connection, getRowQuorum },
   )
   defer(t, () => server.close())
   return { database, table, verify: (...args: string[]) => runCli(['verify', ...args], { directory }) }
@@ -55,17 +55,17 @@ describe('gossip-price verify without trust flags', () => {
     assert.deepEqual(others, [])
   })
 
-  it('warns about rows from unknown signers and rows below the quorum, without changing the exit code', async (t) => {
+  it('does not prove rows from unknown signers or below the quorum, and lists no finding for them', async (t) => {
     const { table, verify } = await startLocalNode(t, new TestControl(STATIC_NETWORK))
     await table.write([
       priceRow({ proposer: STRANGERS[0].address }, STRANGERS),
       priceRow({ proposer: bob.address }, [alice, bob]),
     ])
     const { exitCode, stdout } = await verify()
-    assert.equal(exitCode, 0)
+    assert.equal(exitCode, 2)
     assert.match(stdout, /^WARNING: .*: 2 rows and 0 signed days do not match\n.*--signers/m)
     const summary = JSON.parse((await verify('--json')).stdout)
-    assert.deepEqual([summary.true, summary.signersChecked], [true, false])
+    assert.deepEqual([summary.true, summary.signersChecked], [false, false])
     assert.deepEqual([summary.localSigners.matchingRows, summary.localSigners.mismatchedRows], [1, 2])
   })
 
@@ -80,15 +80,47 @@ describe('gossip-price verify without trust flags', () => {
       before: getFirstRoundOfDay(day + 1, rules),
     })
     const { exitCode, stdout } = await verify()
-    assert.equal(exitCode, 0)
+    assert.equal(exitCode, 2)
     assert.match(stdout, /^WARNING: .*: 0 rows and 1 signed day do not match$/m)
   })
 
-  it('reports that rows from other networks were not compared', async (t) => {
+  it("proves another network's rows only if the node's signers have signed them, as after a simulation", async (t) => {
     const { database, verify } = await startLocalNode(t, new TestControl(STATIC_NETWORK))
-    await openPriceTable(database, { network: 'other' }).write([priceRow({ network: 'other' })])
-    assert.match((await verify()).stdout, /not checked for 1 row from networks other than test-network/)
-    assert.match((await verify('--network', 'other')).stdout, /signer set was not checked/)
+    const other = openPriceTable(database, { network: 'other' })
+    await other.write([priceRow({ network: 'other' })])
+    assert.equal((await verify()).exitCode, 0)
+
+    await other.write([priceRow({ network: 'other', proposer: STRANGERS[0].address }, STRANGERS)])
+    assert.equal((await verify()).exitCode, 2)
+    assert.equal((await verify('--network', NETWORK)).exitCode, 0)
+  })
+
+  it('proves the rows from before a raised quorum, but no later row with that few signatures', async (t) => {
+    const raised = { ...STATIC_NETWORK, current: STATIC_NETWORK.current && { ...STATIC_NETWORK.current, minimum: 4 } }
+    const getRowQuorum: RowQuorumLookup = ({ observedAt }) => (observedAt > OBSERVED_AT ? 4 : 3)
+    const { table, verify } = await startLocalNode(t, new TestControl(raised), getRowQuorum)
+    assert.equal((await verify()).exitCode, 0)
+
+    await table.write([priceRow({ observedAt: OBSERVED_AT + INTERVAL_MS })])
+    assert.equal((await verify()).exitCode, 2)
+  })
+
+  it('proves the rows of a replaced key up to its last round, and those of its successor', async (t) => {
+    const lastRound = priceRow().attestation.statement.round
+    const [successor] = STRANGERS
+    const members = [
+      ...STATIC_NETWORK.members.map((member) =>
+        member.signer === alice.address ? { ...member, toRound: lastRound } : member,
+      ),
+      { signer: successor.address, name: '', fromRound: round(lastRound + 1), toRound: round(0) },
+    ]
+    const { table, verify } = await startLocalNode(t, new TestControl({ ...STATIC_NETWORK, members }))
+    const observedAt = OBSERVED_AT + INTERVAL_MS
+    await table.write([priceRow({ observedAt, proposer: successor.address }, [successor, bob, carol])])
+    assert.equal((await verify()).exitCode, 0)
+
+    await table.write([priceRow({ observedAt })])
+    assert.equal((await verify()).exitCode, 2)
   })
 
   it("follows the network's signed versions, and reports when they are missing from the database", async (t) => {
@@ -99,7 +131,7 @@ describe('gossip-price verify without trust flags', () => {
       new TestControl({ ...STATIC_NETWORK, state: 'agreed', version: newest }),
     )
     const without = await verify()
-    assert.equal(without.exitCode, 0)
+    assert.equal(without.exitCode, 2)
     assert.match(without.stderr, /cannot compare with the signers of the local node/)
     assert.match(without.stdout, /signer set was not checked/)
 
@@ -109,7 +141,7 @@ describe('gossip-price verify without trust flags', () => {
 
   it('skips the comparison in an open network, or when the user specifies the signers', async (t) => {
     const open = await (await startLocalNode(t, undefined)).verify()
-    assert.deepEqual([open.exitCode, open.stderr], [0, ''])
+    assert.deepEqual([open.exitCode, open.stderr], [2, ''])
     assert.match(open.stdout, /signer set was not checked/)
 
     const { verify } = await startLocalNode(t, new TestControl(STATIC_NETWORK))
@@ -128,10 +160,10 @@ describe('gossip-price verify on rows that an unlisted key has signed too', () =
       priceRow({ proposer: stranger.address }, [alice, bob, carol, stranger]),
       priceRow({ proposer: carol.address }, [alice, carol, stranger]),
     ])
-    assert.match((await verify()).stdout, /price is valid in 1 reported row/)
+    assert.equal(JSON.parse((await verify('--json')).stdout).localSigners.mismatchedRows, 2)
 
     const signers = [alice, bob, carol].map(({ address }) => address).join(',')
-    assert.match((await verify('--signers', signers)).stdout, /price is valid if .*--threshold/)
+    assert.match((await verify('--signers', signers)).stdout, /quorum of 3 was assumed/)
 
     const flags = ['--signers', signers, '--threshold', '3']
     const { exitCode, stdout } = await verify(...flags)

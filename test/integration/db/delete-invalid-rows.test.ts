@@ -5,6 +5,8 @@ import { type TestContext, describe, it } from 'node:test'
 import type { PriceRow } from '../../../src/core/consensus/price-rows.ts'
 import { DAY_MS } from '../../../src/lib/time.ts'
 import type { DayNumber } from '../../../src/protocol/days/day-record.ts'
+import { runCli } from '../../helpers/cli/run-cli.ts'
+import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 import { createForgedRow, createUnlistedRow, stranger } from '../../helpers/db/foreign-rows.ts'
 import { skip } from '../../helpers/db/old-rows.ts'
 import { createTestDatabase } from '../../helpers/db/postgres.ts'
@@ -27,6 +29,7 @@ async function openDatabase(t: TestContext, rows: readonly PriceRow[]) {
   const table = openPriceTable(database)
   for (const row of rows) await table.write([row])
   return {
+    url: database.url,
     verify: () => verifyDatabase(t, database.url),
     runScript: (input: string, ...variables: readonly string[]) => {
       const options = ['network=test-network', ...variables].flatMap((variable) => ['-v', variable])
@@ -84,6 +87,16 @@ describe('sql/delete-invalid-rows.sql', { skip }, () => {
     runScript((await verify()).stdout, `day=${DAY}`)
     await assertServed([FIRST])
     assert.equal((await verify()).exitCode, 0)
+  })
+
+  it('deletes nothing for a quorum that verify has only assumed', async (t) => {
+    const ofSmallerQuorum = priceRow({}, SIGNERS.slice(0, 2))
+    const { url, runScript, assertServed } = await openDatabase(t, [ofSmallerQuorum])
+    const args = ['verify', '--database', url, '--signers', SIGNERS.map(({ address }) => address).join(), '--json']
+    const { exitCode, stdout } = await runCli(args, { directory: await temporaryDirectory(t) })
+    assert.equal(exitCode, 1)
+    assert.throws(() => runScript(stdout), /--threshold/)
+    await assertServed([ofSmallerQuorum])
   })
 
   it('fails without findings, or for an unknown network or day', async (t) => {

@@ -100,7 +100,10 @@ describe('the role files, with nothing granted to PUBLIC', () => {
     for (const source of [...views, `daily_prices('Asia/Tokyo')`, `daily_prices('UTC', '00:00', '12:00')`]) {
       assert.notDeepEqual(await query(getUrl('reader'), `SELECT * FROM ${source}`), [], source)
     }
-    await succeed(`gossip-price prices && gossip-price verify --network other >&2 && ${BACK_UP}`, getUrl('reader'))
+    await succeed(
+      `gossip-price prices && gossip-price verify --signers anyone --network other >&2 && ${BACK_UP}`,
+      getUrl('reader'),
+    )
   })
 
   it('grant the writer exactly what the error messages list', async (t) => {

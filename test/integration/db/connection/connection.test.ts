@@ -183,7 +183,7 @@ it('all commands work with a search_path that does not include public', async (t
   const run = (...args: string[]) => runCli([...args, '--database', database.url], { directory })
   assert.equal((await run('prices', '--json')).stdout.split('\n').length, 2)
   assert.doesNotMatch((await run('migrate')).stdout, /applied/)
-  assert.equal((await run('verify')).exitCode, 0)
+  assert.equal((await run('verify', '--signers', 'anyone')).exitCode, 0)
   assert.equal((await run('prove', priceRow().attestation.id)).exitCode, 0)
   await openPriceTable(database).write([priceRow({ pair: 'BTC-USD' })])
   const empty = await createTestDatabase(t, { migrated: false })

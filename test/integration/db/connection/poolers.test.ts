@@ -47,7 +47,7 @@ describe('behind pgbouncer with its default settings', { skip: WITHOUT_POOLER, t
         nodes.flatMap((node) => node.line('error', /./) ?? []),
         [],
       )
-      const [prices, verified] = [await run('prices', '--json'), await run('verify')]
+      const [prices, verified] = [await run('prices', '--json'), await run('verify', '--signers', 'anyone')]
       assert.ok(prices.stdout.split('\n').length > 4)
       assert.deepEqual([prices.stderr, verified.exitCode], ['', 0])
 

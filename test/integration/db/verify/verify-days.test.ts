@@ -283,7 +283,8 @@ describe('verifying signed days', () => {
     const deleted = [0, 1, 2, 5].flatMap((index) => getDayIds(getDay(index)))
     await manipulate(database, `DELETE FROM prices WHERE id IN ('${deleted.join("', '")}')`)
     const directory = await temporaryDirectory(t)
-    const cli = (...args: string[]) => runCli(['verify', ...args], { directory, env: { GP_DATABASEURL: database.url } })
+    const cli = (...args: string[]) =>
+      runCli(['verify', '--signers', 'anyone', ...args], { directory, env: { GP_DATABASEURL: database.url } })
     const { exitCode, stdout } = await cli()
     const [hole, removed, summary] = stdout.split('\n')
     assert.match(hole ?? '', / at 2025-01-06T12:00:00Z: 2 rows missing$/)
@@ -305,7 +306,8 @@ describe('verifying signed days', () => {
       `DELETE FROM signed_days WHERE day > ${getDay(8)}; DELETE FROM prices WHERE round >= ${getFirstRoundOfDay(getDay(9), SETTINGS)}`,
     )
     const directory = await temporaryDirectory(t)
-    const cli = (...args: string[]) => runCli(['verify', ...args], { directory, env: { GP_DATABASEURL: database.url } })
+    const cli = (...args: string[]) =>
+      runCli(['verify', '--signers', 'anyone', ...args], { directory, env: { GP_DATABASEURL: database.url } })
     const alone = await cli()
     assert.deepEqual([alone.exitCode, alone.stderr], [0, ''])
     assert.match(alone.stdout, /^test-network has 9 signed days, covering 2025-01-01 to 2025-01-09$/m)

@@ -67,7 +67,7 @@ describe('gossip-price verify with a genuine file', () => {
     for (const folder of ['files', 'format-1']) {
       for (const name of listVectors(folder)) {
         const verify = await prepare(t, 'file.html', readVector(folder, name))
-        const { valid, pageChecked, format } = JSON.parse((await verify('--json')).stdout)
+        const { valid, pageChecked, format } = JSON.parse((await verify('--signers=anyone', '--json')).stdout)
         if (valid === true) assert.equal(pageChecked, format !== undefined, name)
       }
     }

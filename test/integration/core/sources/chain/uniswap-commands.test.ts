@@ -12,7 +12,7 @@ import { openPriceTable } from '../../../../helpers/db/price-tables.ts'
 describe('gossip-price verify --rpc', () => {
   it('recomputes each row, and prints both prices where they differ', async (t) => {
     const { run, rows, getPriceAt } = await prepare(t, [72, 24], [24])
-    const right = await run('verify', '--from', '2025-03-03')
+    const right = await run('verify', '--signers', 'anyone', '--from', '2025-03-03')
     assert.equal(right.exitCode, 0, right.stderr)
     assert.match(right.stdout, /all are valid\n1 row recomputed from the chain\n/)
 

@@ -78,7 +78,7 @@ it('the audit of a period names that period, and only its signed days', async (t
     const contents = [{ pair: statement.pair, round: statement.round, ids: [id] }]
     await table.days.saveDay(signDay(day, contents), getDayRounds(day, table.options))
   }
-  const { exitCode, stdout } = await verify('--from', '2025-01-02', '--to', '2025-01-03')
+  const { exitCode, stdout } = await verify('--signers', 'anyone', '--from', '2025-01-02', '--to', '2025-01-03')
   assert.equal(exitCode, 0, stdout)
   assert.match(stdout, /from 2025-01-02T00:00\S* until 2025-01-03T00:00/)
   assert.match(stdout, / 1 signed day .* 2025-01-02$/m)
