@@ -14,7 +14,7 @@ const TARGET_MB = 250
 const CREATE_500_MB = `CREATE TABLE orders AS
   SELECT id, repeat(md5(id::text), 34) AS note FROM generate_series(1, 430000) AS id`
 
-/** Measures the peak memory of `backup` and `restore`. It ignores `--compare`, because releases up to 1.14 have neither. */
+/** Measures the peak memory of `backup` and `restore`. It ignores `--compare`. */
 export async function measureBackup(workbench: Workbench): Promise<Measurement[]> {
   const [version] = workbench.versions
   if (version === undefined) return []

@@ -19,7 +19,7 @@ process.on('exit', () => writeFileSync(${JSON.stringify(memoryFile)}, String(pro
   try {
     const script = version.command.at(-1) ?? ''
     const preload = `--import=data:text/javascript,${encodeURIComponent(recordPeakMemory)}`
-    const cpuMs = await runNodeJs(version, [preload, script, ...args])
+    const cpuMs = await runNodeJs([preload, script, ...args])
     return { cpuMs, peakMemoryMb: Number(readFileSync(memoryFile, 'utf8')) / 1_024 }
   } finally {
     rmSync(directory, { recursive: true })

@@ -20,17 +20,6 @@ import { type Workbench, logger } from './workbench.ts'
 const MIN_RUNS = 21
 const MIN_DURATION_MS = 5_000
 
-/** The names that the measured methods had in releases up to 0.5, so that `--compare` works with those releases. */
-const FORMER_METHOD_NAMES = {
-  findChanges: 'changes',
-  readDays: 'days',
-  getLatestRounds: 'latest',
-  listPrices: 'prices',
-  getPriceAt: 'priceAt',
-  listDailyPrices: 'days',
-  listRounds: 'rounds',
-}
-
 interface Query {
   readonly name: string
   readonly run: () => Promise<unknown>
@@ -84,11 +73,7 @@ async function createQueries(
   url: string,
   connections: AsyncDisposableStack,
 ): Promise<readonly Query[]> {
-  const { createRowReader } = await importSource<typeof RowReader>(
-    version,
-    'db/verify/row-reader.ts',
-    'verify/row-reader.ts',
-  )
+  const { createRowReader } = await importSource<typeof RowReader>(version, 'db/verify/row-reader.ts')
   const { createPostgresPriceReader } = await importSource<typeof PriceReader>(
     version,
     'db/read/postgres-price-reader.ts',
@@ -96,9 +81,9 @@ async function createQueries(
   const { PostgresPriceHistory } = await importSource<typeof PriceHistory>(version, 'db/read/price-history.ts')
   const components = { logger, counters: noopMetrics.counters, clock: systemClock }
 
-  const audit = addCurrentMethodNames(createRowReader(components, { url }))
+  const audit = createRowReader(components, { url })
   connections.defer(() => audit.close())
-  const reader = addCurrentMethodNames(createPostgresPriceReader(components, { url, network: NETWORK }))
+  const reader = createPostgresPriceReader(components, { url, network: NETWORK })
   connections.defer(() => reader.close())
   const client = new Client({ connectionString: url })
   connections.defer(() => client.end())
@@ -107,7 +92,7 @@ async function createQueries(
   // A `PostgresPriceHistory` caches what it has read, so each run needs a new instance.
   const readAncestors = async (): Promise<void> => {
     const options = { url, network: NETWORK, intervalMs: INTERVAL_MS }
-    const history = addCurrentMethodNames(new PostgresPriceHistory(components, options))
+    const history = new PostgresPriceHistory(components, options)
     await history.readDays({ fromDay: 0 as UtcDay, untilMs: Date.now() })
     await history.close()
   }
@@ -141,22 +126,10 @@ async function createQueries(
   ]
 }
 
-/** @param files - the module's current path in `src`, followed by its paths in earlier releases */
-async function importSource<Module>({ directory }: Version, ...files: readonly string[]): Promise<Module> {
-  const paths = files.map((file) => resolve(directory, 'src', file))
-  const path = paths.find((candidate) => existsSync(candidate))
-  if (path === undefined)
-    throw new Error(`${paths[0]} does not exist: compare queries with a checkout of a later version`)
+async function importSource<Module>({ directory }: Version, file: string): Promise<Module> {
+  const path = resolve(directory, 'src', file)
+  if (!existsSync(path)) throw new Error(`${path} does not exist: compare queries with a checkout of a later version`)
   return (await import(pathToFileURL(path).href)) as Module
-}
-
-/** Makes the methods of an older release's object available under their current names. */
-function addCurrentMethodNames<T extends object>(instance: T): T {
-  const methods = instance as Record<string, unknown>
-  for (const [currentName, formerName] of Object.entries(FORMER_METHOD_NAMES)) {
-    methods[currentName] ??= methods[formerName]
-  }
-  return instance
 }
 
 function getDateDaysAgo(days: number): string | undefined {

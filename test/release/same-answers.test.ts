@@ -20,21 +20,16 @@ import { testSigner } from '../helpers/protocol/statements.ts'
 import { WITHOUT_OPENSSL, createAuthority } from '../helpers/protocol/timestamp-authority.ts'
 import { until } from '../helpers/until.ts'
 
-/** Each entry allows one exact change, so it can't hide a later one. A path starts with the request or the command. */
-const INTENDED_DIFFERENCES = [
-  {
-    path: /^\/v1\/days\/[\w-]+\/[\d-]+\.json\.headers\.cache-control$/,
-    before: 'public, max-age=31536000, immutable',
-    after: 'public, max-age=86400',
-    reason: 'Since release 1.15, caches keep a day for only one day, because another network may reuse its URL.',
-  },
-  {
-    path: /\/receipt[^/]*\.headers\.cache-control$/,
-    before: 'no-store',
-    after: 'no-store, no-transform',
-    reason: 'Since release 1.18, a CDN is told not to add scripts to a receipt, which would make it invalid.',
-  },
-]
+interface IntendedDifference {
+  /** It starts with the request or the command. */
+  readonly path: RegExp
+  readonly before: unknown
+  readonly after: unknown
+  readonly reason: string
+}
+
+/** The changes since the last release. Each entry allows one exact change, so it can't hide a later one. */
+const INTENDED_DIFFERENCES: readonly IntendedDifference[] = []
 
 /** Values that can differ between two runs of the same release. */
 const VARYING_VALUES = [

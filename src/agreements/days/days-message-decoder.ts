@@ -117,7 +117,7 @@ export async function decodeDaysMessage(bytes: Uint8Array, context: DaysMessageC
   }
 }
 
-/** Older releases don't send some of the lists, and Go encodes an empty list as null. */
+/** Other implementations may omit an empty list, and Go encodes one as null. */
 function defaultToEmpty(list: JsonList): Uint8Array {
   return list === undefined || isJsonNull(list) ? encodeUtf8('[]') : list
 }

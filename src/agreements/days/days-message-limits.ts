@@ -1,4 +1,4 @@
-/** How large a message about days can be in a given network. The estimates also cover older releases, and nodes under attack. */
+/** How large a message about days can be in a given network. The estimates also cover nodes under attack. */
 import type { JsonLimits } from '../../lib/json-limits.ts'
 import { memoize } from '../../lib/memoize.ts'
 import { MAX_ANCESTORS } from '../../protocol/days/day-json.ts'

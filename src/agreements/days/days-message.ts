@@ -25,13 +25,13 @@ export interface DaysMessage {
   readonly needs: readonly DayNumber[]
   /** Complete records that the receiver is missing. */
   readonly complete: readonly StoredDay[]
-  /** Earlier records, with which the receiver verifies the `history` hash of the complete records. Release 0.3 doesn't send this field. */
+  /** Earlier records, with which the receiver verifies the `history` hash of the complete records. */
   readonly earlier: EarlierRecords
   /** Each announcement is a signer's claim that it has computed a certain record. Signers announce a record before they sign it. */
   readonly announcements: readonly Announcement[]
-  /** With endorsements, signers choose between announced records. Releases up to 1.0 don't send this field. */
+  /** With endorsements, signers choose between announced records. */
   readonly endorsements: readonly Endorsement[]
-  /** With a confirmation, a current signer vouches for a record that former signers have signed. Release 0.3 doesn't send this field. */
+  /** With a confirmation, a current signer vouches for a record that former signers have signed. */
   readonly confirmations: readonly Confirmation[]
   /** Records without their *rounds*, the lists of statement ids that they summarize. Most don't have enough signatures yet. */
   readonly incomplete: readonly SignedDay[]

@@ -161,7 +161,7 @@ function describeIncompatibility(incompatibility: Incompatibility, settings: Sha
     case 'version':
       return describeVersionMismatch(readMessageVersion(data))
     case 'encoding':
-      return `in a non-canonical encoding (${encoding?.differences.join(', ')}), for which older nodes would ban it: this node accepts them and forwards them re-encoded; update the software that produced them`
+      return `in a non-canonical encoding (${encoding?.differences.join(', ')}): this node accepts them and forwards them re-encoded; update the software that produced them`
     case 'wrong-network':
       return `for ${describeRemoteNetwork(readMessageNetwork(data))}, but this node is in ${network}: set the same GP_NETWORK on both nodes`
     case 'bad-round':

@@ -89,7 +89,7 @@ export const REJECT_CODES = Object.keys(REJECT_SEVERITIES) as readonly RejectCod
 
 /** The details of a message that is ignored with the code `encoding`. */
 export interface NonCanonicalEncoding {
-  /** How the message differs from the canonical protobuf encoding. Older releases reject a message with any such difference. */
+  /** How the message differs from the canonical protobuf encoding. */
   readonly differences: readonly string[]
   /** The message in canonical encoding. It is only set if the message should be republished, because it is valid and new. */
   readonly copy: Uint8Array | undefined

@@ -48,7 +48,7 @@ export function findSignersAtFault(snapshot: StatementSnapshot, viewpoint: Viewp
     // A signer that has signed another price of the round is working, so the cause lies with this proposal.
     if (quorumSigners.has(signer)) return false
     // It is correct to refuse a price at the edge of the round's proposals. Such a price can still reach a quorum through
-    // older nodes, which have no range check (see honest-range.ts).
+    // signers that have seen other proposals (see honest-range.ts).
     const refusal = refusals.get(signer)?.refusal
     return refusal === undefined || !isEdgeRefusal(refusal, statement, settings)
   })

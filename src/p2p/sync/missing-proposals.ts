@@ -21,10 +21,7 @@ import { type PendingStatements, syncPending } from './pending-sync.ts'
 import { SyncError, createTimeoutError } from './sync-error.ts'
 import { SyncPeer, type SyncPeerComponents } from './sync-peer.ts'
 
-/**
- * The most that one poll downloads. A signer's own proposals take less than half of this, even with 64 pairs. Releases before 1.2 list
- * everybody's statements instead.
- */
+/** The most that one poll downloads. A signer's own proposals take less than half of this, even with 64 pairs. */
 export const MAX_BYTES_PER_POLL: number = 2 * 1024 * 1024
 
 export interface MissingProposalsComponents extends SyncPeerComponents {

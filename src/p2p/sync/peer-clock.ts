@@ -4,7 +4,7 @@ import type { SyncPeer } from './sync-peer.ts'
 /**
  * Asks a peer what time it is. Unlike a status, the response doesn't travel by gossip, so no other peer can delay it.
  *
- * @returns the peer's wall clock, or undefined if the peer doesn't respond or doesn't report its time, like releases before 1.2
+ * @returns the peer's wall clock, or undefined if the peer doesn't respond or doesn't report its time
  */
 export async function readPeerClock(peer: SyncPeer): Promise<number | undefined> {
   try {

@@ -1,4 +1,4 @@
-// The metrics of the WebSocket transport. They have the names and labels of `@libp2p/websockets`, which releases up to 1.2 used.
+// The metrics of the WebSocket transport. They have the names and labels of `@libp2p/websockets`, which dashboards expect.
 
 import type { Server } from 'node:net'
 import type { CounterGroup, Metrics } from '@libp2p/interface'

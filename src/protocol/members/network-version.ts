@@ -247,8 +247,8 @@ const FUTURE_CHARACTERS = /(?![\p{Default_Ignorable_Code_Point}\p{Noncharacter_C
 
 /**
  * Whether a name is valid in a version that others have signed. Their engines may know characters that this one
- * doesn't, such as a new emoji. Before signing a name, use {@link isMemberName}, because older nodes accept nothing
- * else.
+ * doesn't, such as a new emoji. Before signing a name, use {@link isMemberName}, because other signers may not know such a
+ * character either.
  */
 export function isSignedMemberName(text: string): boolean {
   return isMemberName(text.replace(FUTURE_CHARACTERS, (character) => '?'.repeat(character.length)))

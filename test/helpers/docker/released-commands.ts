@@ -1,4 +1,4 @@
-/** The backup commands in the manual of release 1.8. Users have them in their crontabs, so they must keep working. */
+/** The backup commands in the manual of release 1.8. The backups that they wrote must still be restored. */
 export const RELEASE_1_8 = {
   saveKeysAndSettings: `(umask 077 && docker run --rm --volumes-from "$(docker compose ps --all --quiet keys)" --entrypoint sh gossip-price:local \
     -c 'cd / && tar -c signers/signers.txt data/node*/signing-key.*' > keys.tar.new &&

@@ -41,7 +41,7 @@ function getSettingConflictWarnings({ settingConflict }: Membership): readonly s
 /** Without a status, the absence of a conflict means nothing. */
 function getMissingStatusWarnings(membership: Membership): readonly string[] {
   const { state, electors, agents, own: localSigner } = membership
-  if (state !== 'configured' || agents === undefined) return []
+  if (state !== 'configured') return []
   const unknown = electors.filter((signer) => signer !== localSigner && agents[signer] === undefined)
   if (unknown.length === 0) return []
   return [

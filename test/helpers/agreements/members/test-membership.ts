@@ -1,4 +1,4 @@
-import type { Membership, MembershipControl } from '../../../../src/agreements/members/membership.ts'
+import type { Membership, MembershipControl, PendingChange } from '../../../../src/agreements/members/membership.ts'
 import type { Address } from '../../../../src/protocol/address.ts'
 import { type Member, type NetworkChange, getChangeId } from '../../../../src/protocol/members/network-version.ts'
 import type { VersionId } from '../../../../src/protocol/members/network-version.ts'
@@ -7,8 +7,16 @@ import { round, testSigners } from '../../protocol/statements.ts'
 export const ADDRESSES = testSigners(6).map(({ address }) => address)
 const NAMES = ['lagos', 'oslo', 'lima', 'pune']
 
+type TestChange = Pick<PendingChange, 'id' | 'change'> & Partial<PendingChange>
+export type MembershipOverrides = Partial<Omit<Membership, 'pending'>> & { readonly pending?: readonly TestChange[] }
+
+/** By default, nobody supports the change. */
+export function testPendingChange(fields: TestChange): PendingChange {
+  return { approvedBy: [], helpedBy: [], formerlyApprovedBy: [], claimedBy: [], comesFirst: false, ...fields }
+}
+
 /** Four members of the network `acme-eth`, and a fifth node that has requested to join. */
-export function testMembership(changed: Partial<Membership> = {}): Membership {
+export function testMembership({ pending = [], ...changed }: MembershipOverrides = {}): Membership {
   const [own = assertNever()] = ADDRESSES
   const members = ADDRESSES.slice(0, 4).map((signer, index): Member => ({
     signer,
@@ -32,7 +40,8 @@ export function testMembership(changed: Partial<Membership> = {}): Membership {
     members,
     online: ADDRESSES.slice(0, 3),
     requests: ADDRESSES.slice(4, 5).map((signer) => ({ signer, name: 'kyoto', requestedAt: 0 })),
-    pending: [],
+    pending: pending.map(testPendingChange),
+    agents: {},
     electors: members.map(({ signer }) => signer),
     needed: 3,
     invitation: 'gp1qtest',
@@ -63,7 +72,7 @@ export class TestControl implements MembershipControl {
     this.approved.push(change)
     const { own, pending } = this.state
     const id = getChangeId(change)
-    const known = pending.find((candidate) => candidate.id === id) ?? { id, change, approvedBy: [], comesFirst: false }
+    const known = pending.find((candidate) => candidate.id === id) ?? testPendingChange({ id, change })
     const others = pending.filter((candidate) => candidate.id !== id)
     this.state = { ...this.state, pending: [...others, { ...known, approvedBy: [...known.approvedBy, own] }] }
   }

@@ -6,7 +6,7 @@ import { getChangeId } from '../../../../../src/protocol/members/network-version
 import { runCli } from '../../../../helpers/cli/run-cli.ts'
 import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
 import { startWithCli } from '../../../../helpers/cli/mock-member.ts'
-import { ADDRESSES, testMembership } from '../../../../helpers/agreements/members/test-membership.ts'
+import { ADDRESSES, testMembership, testPendingChange } from '../../../../helpers/agreements/members/test-membership.ts'
 
 describe('gossip-price members', { timeout: 300_000 }, () => {
   it('shows members, join requests and changes, and escapes control characters in names', async (t) => {
@@ -17,7 +17,7 @@ describe('gossip-price members', { timeout: 300_000 }, () => {
       ...rest,
       current,
       requests: [{ signer: kyoto, name: '\u001b[2Jkyoto', requestedAt: 0 }],
-      pending: [{ id: getChangeId(change), change, approvedBy: [localSigner], comesFirst: false }],
+      pending: [testPendingChange({ id: getChangeId(change), change, approvedBy: [localSigner] })],
     })
     const { exitCode, stdout, stderr } = await cli('members')
     assert.deepEqual([exitCode, stderr], [0, ''])

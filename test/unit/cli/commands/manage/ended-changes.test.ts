@@ -5,14 +5,14 @@ import { getApprovalWarnings } from '../../../../../src/cli/commands/manage/appr
 import { formatMembership } from '../../../../../src/cli/commands/manage/members-output.ts'
 import { selectPendingChange } from '../../../../../src/cli/commands/manage/propose-change.ts'
 import { getChangeId } from '../../../../../src/protocol/members/network-version.ts'
-import { ADDRESSES, testMembership } from '../../../../helpers/agreements/members/test-membership.ts'
+import { ADDRESSES, testMembership, testPendingChange } from '../../../../helpers/agreements/members/test-membership.ts'
 
 const { current = assert.fail() } = testMembership()
 const APPROVERS = ADDRESSES.slice(1, 2)
 
 function createPendingChange(deviation: number) {
   const change = { ...current, deviation }
-  return { id: getChangeId(change), change, approvedBy: APPROVERS, comesFirst: false }
+  return testPendingChange({ id: getChangeId(change), change, approvedBy: APPROVERS })
 }
 
 const OPEN = createPendingChange(1)

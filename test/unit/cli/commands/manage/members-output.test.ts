@@ -2,16 +2,20 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import pc from 'picocolors'
 import { formatMembership } from '../../../../../src/cli/commands/manage/members-output.ts'
-import type { Membership, PendingChange } from '../../../../../src/agreements/members/membership.ts'
+import type { PendingChange } from '../../../../../src/agreements/members/membership.ts'
 import { getChangeId } from '../../../../../src/protocol/members/network-version.ts'
 import { round } from '../../../../helpers/protocol/statements.ts'
-import { ADDRESSES, testMembership } from '../../../../helpers/agreements/members/test-membership.ts'
+import {
+  ADDRESSES,
+  type MembershipOverrides,
+  testMembership,
+} from '../../../../helpers/agreements/members/test-membership.ts'
 
 const [lagos = assert.fail(), oslo = assert.fail(), lima = assert.fail()] = ADDRESSES
 const { current = assert.fail(), members } = testMembership()
 const INTERVAL_MS = 600_000
 
-function formatListing(changed: Partial<Membership>, width = Infinity): string {
+function formatListing(changed: MembershipOverrides, width = Infinity): string {
   const layout = { paint: pc.createColors(false), width }
   return formatMembership(testMembership({ interval: INTERVAL_MS, ...changed }), layout, 100 * INTERVAL_MS).join('\n')
 }
@@ -19,7 +23,7 @@ function formatListing(changed: Partial<Membership>, width = Infinity): string {
 /** A listing in which three members want to remove pune, while a change of the deviation is reported as signed. */
 function listClaim(
   claim: Pick<PendingChange, 'comesFirst' | 'claimedBy'>,
-  changed: Partial<Membership> = {},
+  changed: MembershipOverrides = {},
 ): { text: string; signedId: string } {
   const signed = { ...current, deviation: 1 }
   const removal = { ...current, members: current.members.slice(0, 3) }
