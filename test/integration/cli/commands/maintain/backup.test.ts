@@ -59,6 +59,16 @@ describe('gossip-price backup', { timeout: TIMEOUT_MS }, () => {
     assert.ok((await readFile(join(directory, 'node.tar'))).includes('./signing-key.json'))
   })
 
+  it('writes the keys of a node with its own Postgres, and fails without --without-database', async (t) => {
+    const env = { GP_DATADIR: await createFiles(t, { ...NODE_FILES, 'external-database': '' }) }
+    const directory = await temporaryDirectory(t)
+    assert.equal((await runProcess(['backup', 'node.tar'], { directory, env })).exitCode, 1)
+    assert.ok((await readFile(join(directory, 'node.tar'))).includes('./signing-key.json'))
+    for (const file of ['node.tar', '-']) {
+      assert.equal((await runProcess(['backup', '--without-database', file], { directory, env })).exitCode, 0)
+    }
+  })
+
   it("warns about a key that the node's variables select, without printing it", async (t) => {
     const env = { GP_DATADIR: await createFiles(t, NODE_FILES), GP_PRIVATEKEY: '12'.repeat(32) }
     const { exitCode, stderr } = await runProcess(['backup', 'node.tar'], {
