@@ -57,9 +57,12 @@ describe('four nodes, one with a clock 9 s ahead and a source 0.9% too low', { t
     await writeFile(join(directory, 'password'), password.reveal())
     await chain.call('anvil_setBalance', address, '0xde0b6b3a7640000')
     const common = ['--rpc', chain.url, '--node', url, '--key-file', 'key.json', '--password-file', 'password']
-    const deployed = await runProcess(['deploy', ...common, '--signers', cluster.signers.join(), '--json'], {
-      directory,
-    })
+    const deployed = await runProcess(
+      ['deploy', ...common, '--owner', address, '--signers', cluster.signers.join(), '--json'],
+      {
+        directory,
+      },
+    )
     assert.equal(deployed.exitCode, 0, deployed.stderr)
     const { feed } = JSON.parse(deployed.stdout)
     const push = startCommand(t, ['push', ...common, '--feed', feed, '--listen', '127.0.0.1:0'], { directory })

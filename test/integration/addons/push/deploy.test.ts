@@ -31,9 +31,15 @@ async function startRpcProxy(t: TestContext, respond: (method: string, params: u
   return rpc
 }
 
+/** Like `prepareCommand`, but `key` also makes the paying account the owner. */
+async function prepareDeploy(...args: Parameters<typeof prepareCommand>) {
+  const prepared = await prepareCommand(...args)
+  return { ...prepared, key: [...prepared.key, '--owner', prepared.address] }
+}
+
 describe('the command gossip-price deploy', { concurrency: true }, () => {
   it('deploys a feed with the signers that the user specifies, and prints a command that submits a price', async (t) => {
-    const { directory, chain, node, key } = await prepareCommand(t)
+    const { directory, chain, node, key } = await prepareDeploy(t)
     const args = ['deploy', '--rpc', chain.url, '--node', await getClosedServerUrl(), '--node', node.server.url, ...key]
     const untrusted = await runProcess(args, { directory })
     const [advice = ''] = /--signers \S+/.exec(untrusted.stderr) ?? []
@@ -52,7 +58,7 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
   })
 
   it('sends no transaction if the nodes would lead to different feeds', async (t) => {
-    const { directory, chain, node, address, key } = await prepareCommand(t)
+    const { directory, chain, node, address, key } = await prepareDeploy(t)
     const network = await (await fetch(`${node.server.url}/v1/network`)).json()
     const lie = { ...network, constants: { ...network.constants, quietPeriodMs: 86_400_000 } }
     const liar = await serveFiles(t, new Map([['v1/network', JSON.stringify(lie)]]))
@@ -82,7 +88,7 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
   })
 
   it('derives the constructor arguments from the signed versions, and prints no secret', async (t) => {
-    const { directory, chain, node, address, key } = await prepareCommand(t)
+    const { directory, chain, node, address, key } = await prepareDeploy(t)
     const first = firstVersion(
       [alice, bob, carol, dave].map((signer) => [signer, '']),
       { minimum: 2 },
@@ -104,10 +110,10 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
   })
 
   it('warns that the paying key owns the feed, and keeps maxAgeSeconds as the age for reading', async (t) => {
-    const { directory, chain, node, address, key } = await prepareCommand(t)
+    const { directory, chain, node, address, key } = await prepareDeploy(t)
     const args = ['deploy', '--rpc', chain.url, '--node', node.server.url, '--signers', SIGNERS.join(), ...key]
     const { stdout, stderr } = await runProcess([...args, '--json'], { directory })
-    assert.match(stderr, /Warning: .* owns the feed.* --owner ADDRESS/)
+    assert.match(stderr, /Warning: .* owns the feed/)
     const { owner, pendingOwner, maxAgeSeconds, submissionWindowSeconds } = JSON.parse(stdout)
     assert.deepEqual(
       [owner.toLowerCase(), pendingOwner, maxAgeSeconds, submissionWindowSeconds],
@@ -131,7 +137,7 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
   })
 
   it('fails with advice if the receipt has a malformed contract address', async (t) => {
-    const { directory, chain, node, address, key } = await prepareCommand(t)
+    const { directory, chain, node, address, key } = await prepareDeploy(t)
     const rpc = await startRpcProxy(t, async (method, params) => {
       const result = await chain.call(method, ...params)
       const isReceipt = method === 'eth_getTransactionReceipt' && result !== null
@@ -144,7 +150,7 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
   })
 
   it("fails, and prints no feed, if the receipt names somebody else's contract", async (t) => {
-    const { directory, chain, node, key } = await prepareCommand(t)
+    const { directory, chain, node, key } = await prepareDeploy(t)
     const rpc = await startRpcProxy(t, async (method, params) => {
       const result = await chain.call(method, ...params)
       const isReceipt = method === 'eth_getTransactionReceipt' && result !== null
@@ -164,7 +170,7 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
     'reports a base fee of 5,000 gwei',
   ] as const) {
     it(`pays for one deployment if the first endpoint ${name}`, async (t) => {
-      const { directory, chain, node, address, key } = await prepareCommand(t)
+      const { directory, chain, node, address, key } = await prepareDeploy(t)
       const { forge = assert.fail() } = BROKEN_ENDPOINTS[name]
       const rpc = await startRpcProxy(t, async (method, params) => {
         try {
@@ -182,7 +188,7 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
   }
 
   it("pays nothing if the fee exceeds the chain's default limit", async (t) => {
-    const { directory, chain, node, address, key } = await prepareCommand(t)
+    const { directory, chain, node, address, key } = await prepareDeploy(t)
     // At 100 gwei, a deployment costs more than 0.1 ether.
     const rpc = await startRpcProxy(t, async (method, params) => ({
       result: method === 'eth_maxPriorityFeePerGas' ? '0x174876e800' : await chain.call(method, ...params),
@@ -194,7 +200,7 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
   })
 
   it('suggests no --max-fee that only one endpoint asks for', async (t) => {
-    const { directory, chain, node, key } = await prepareCommand(t)
+    const { directory, chain, node, key } = await prepareDeploy(t)
     const rpc = await startRpcProxy(t, async (method, params) => ({
       result: method === 'eth_maxPriorityFeePerGas' ? '0x48c27395000' : await chain.call(method, ...params),
     }))
@@ -217,6 +223,7 @@ describe('the command gossip-price deploy', { concurrency: true }, () => {
       [['--signers', SIGNERS.join(), '--owner', `0x${'0'.repeat(40)}`], /zero address/],
     ] as const) {
       const args = ['deploy', '--rpc', chain.url, '--node', node.server.url, ...key, ...more]
+      if (!args.includes('--owner')) args.push('--owner', address)
       const { stderr, exitCode } = await runProcess(args, { directory })
       assert.match(stderr, expected)
       assert.equal(exitCode, 1)

@@ -167,5 +167,8 @@ describe('the options of deploy', () => {
     const terms = { pair: 'BTC-USD', source: 'kraken', owner: dave.address, submissionWindowMs: 1_200_000 }
     assert.deepEqual(revealPayer(options), { ...PARSED_SHARED_VALUES, ...terms })
     assert.deepEqual(signers?.getSignersAt(round(1)), [carol.address])
+
+    const { owner: _owner, ...withoutOwner } = flags as Parameters<typeof readDeployOptions>[0]
+    await assert.rejects(readDeployOptions(withoutOwner, new RecordingLogger()), /--owner/)
   })
 })
