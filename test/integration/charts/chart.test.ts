@@ -228,6 +228,16 @@ describe('the Helm chart', { skip }, () => {
     assert.ok(manifests.every(({ metadata }) => metadata.name.length <= 52))
   })
 
+  it('accepts five signers without a quorum, and more with one or as a single member', () => {
+    for (const values of [
+      { signers: 5 },
+      { signers: 6, env: { GP_MINIMUMSIGNERCOUNT: 3 } },
+      { ...MEMBER, signers: 6 },
+    ]) {
+      assert.equal(runHelm(['template'], values).status, 0)
+    }
+  })
+
   it('rejects a missing image, a misspelled value, and a quorum that needs every signer', () => {
     const mistakes = [
       { values: { image: { ...IMAGE, repository: '' } }, mention: /repository/ },
@@ -236,6 +246,8 @@ describe('the Helm chart', { skip }, () => {
       { values: { simulated: true }, mention: /simulated/ },
       { values: { signers: -1 }, mention: /signers/ },
       { values: { signers: null }, mention: /signers is blank/ },
+      { values: { signers: 6 }, mention: /GP_MINIMUMSIGNERCOUNT to 4/ },
+      { values: { signers: 7 }, mention: /GP_MINIMUMSIGNERCOUNT to 5/ },
       { values: { signers: 3 }, mention: /GP_MINIMUMSIGNERCOUNT/ },
       { values: { env: { GP_MINIMUMSIGNERCOUNT: '4' } }, mention: /GP_MINIMUMSIGNERCOUNT/ },
     ]
