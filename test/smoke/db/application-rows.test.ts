@@ -16,7 +16,6 @@ import { RecordingLogger } from '../../helpers/recorders.ts'
 const GENUINE = priceRow()
 /** Each file removes this row from `prices`, because it is invalid, second in its slot, and in an old signed day. */
 const REMOVED = createForgedRow(GENUINE.attestation)
-const PROTECT = 'protect_app_rows=on'
 const PSQL_ERROR = 3
 
 async function openDatabase(t: TestContext, file: string, applicationSql: string) {
@@ -48,17 +47,17 @@ function createInvoice(target: string, value: string): string {
 describe("an application's foreign key", { skip }, () => {
   for (const file of ['delete-network.sql', 'delete-old-days.sql', 'delete-invalid-rows.sql', 'repair-rows.sql']) {
     for (const target of ['prices ON DELETE CASCADE', 'excluded_statements ON DELETE SET NULL']) {
-      it(`to ${target} stops ${file} on request, and otherwise causes a warning`, async (t) => {
+      it(`to ${target} stops ${file} by default, and on request causes only a warning`, async (t) => {
         const { run, hasPrice, countInvoices } = await openDatabase(
           t,
           file,
           createInvoice(target, REMOVED.attestation.id),
         )
-        const stopped = await run(PROTECT)
+        const stopped = await run()
         assert.deepEqual([stopped.exitCode, await hasPrice(), await countInvoices()], [PSQL_ERROR, true, 1])
         assert.match(stopped.stderr, /invoice_key/)
 
-        const warned = await run()
+        const warned = await run('protect_app_rows=off')
         assert.deepEqual([warned.exitCode, await hasPrice(), await countInvoices()], [0, false, 0])
         assert.match(warned.stderr, /invoice_key/)
       })
@@ -70,7 +69,7 @@ describe("an application's foreign key", { skip }, () => {
         file,
         'CREATE TABLE invoices (a text REFERENCES prices INITIALLY DEFERRED, b text REFERENCES prices ON DELETE CASCADE)',
       )
-      const { exitCode, stderr } = await run(PROTECT)
+      const { exitCode, stderr } = await run()
       assert.deepEqual([exitCode, await hasPrice()], [0, false], stderr)
     })
   }
@@ -81,7 +80,7 @@ describe("an application's foreign key", { skip }, () => {
       'delete-network.sql',
       createInvoice('networks ON DELETE CASCADE', 'test-network'),
     )
-    assert.deepEqual([(await run(PROTECT)).exitCode, await countInvoices()], [PSQL_ERROR, 1])
+    assert.deepEqual([(await run()).exitCode, await countInvoices()], [PSQL_ERROR, 1])
   })
 })
 

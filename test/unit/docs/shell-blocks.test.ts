@@ -27,14 +27,6 @@ describe('a shell block that is pasted into zsh, the default shell of macOS', ()
   })
 })
 
-it("each command that deletes or repairs rows protects an application's rows", () => {
-  // delete-timestamp.sql always protects them, and has no such variable.
-  const commands = findShellLines((line) => /sql\/(delete|repair)-(?!timestamp)/.test(line))
-  const unprotected = commands.filter((line) => !line.includes('-v protect_app_rows=on'))
-  assert.notEqual(commands.length, 0)
-  assert.deepEqual(unprotected, [])
-})
-
 it("each psql on the user's machine ignores .psqlrc if it changes data, or if its output is parsed", () => {
   const headers = listPackagedFiles('sql').flatMap((path) =>
     Array.from(readRepositoryFile(path).matchAll(/^(?:--|#) {3}.*psql.*/gm), ([line]) => `${path}: ${line}`),
