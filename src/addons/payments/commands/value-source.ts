@@ -106,9 +106,11 @@ function toClientTrustOptions(flags: TrustFlags): Omit<PriceOptions, 'nodes'> {
   if (flags.pin !== undefined) return { pin: flags.pin }
 
   const { network, signers, minimumSigners, intervalMs } = requireReachableThreshold(parseTrustFlags(flags))
+  if (signers === 'anyone') {
+    throw new CommandError('--signers anyone only works for verify: list the addresses that you trust, or use --pin')
+  }
   return {
-    // The client never trusts just anyone, and rejects an empty list.
-    signers: signers === 'anyone' ? [] : signers.map(formatSignerEntry),
+    signers: signers.map(formatSignerEntry),
     minimum: minimumSigners,
     ...(network && { network }),
     ...(intervalMs && { intervalMs }),
