@@ -45,6 +45,12 @@ export const parseHostNames: Parser<readonly string[]> = createListParser((text)
   return rejectValue('a host name, for example prices.example.com', hostInUrl)
 })
 
+/** Parses an IP address. An IPv6 address may have brackets, as in Docker's port mappings. */
+export const parseIpAddress: Parser<string> = (text) => {
+  const address = text.replace(/^\[(?<ipv6>.*)\]$/, '$<ipv6>')
+  return isIP(address) > 0 ? { value: address } : rejectValue('an IP address, for example 127.0.0.1')
+}
+
 function isHostOrIp(text: string): boolean {
   return isIP(text) > 0 || isHostname(text)
 }

@@ -19,7 +19,7 @@ describe('.env.example', () => {
 
   it('contains all variables, including those of docker compose', () => {
     for (const { name } of Object.values(VARIABLES)) assert.match(text, new RegExp(`^# ${name}=`, 'm'))
-    assert.match(text, /^# POSTGRES_PASSWORD=prices$/m)
+    assert.match(text, /^# POSTGRES_PASSWORD=$/m)
     assert.match(text, /^# COMPOSE_PROFILES=simulate$/m)
   })
 

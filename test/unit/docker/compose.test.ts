@@ -115,8 +115,33 @@ describe('docker-compose.yaml', () => {
       assert.equal(environment?.['GP_DATABASEURL'], url, name)
       assert.deepEqual(files, ['docker/${GP_DATABASEURL:+other-}database.env'], name)
     }
-    assert.match(readRepositoryFile('docker/database.env'), /^PGPASSWORD=\$\{POSTGRES_PASSWORD:-prices\}$/m)
+    assert.match(readRepositoryFile('docker/database.env'), /^PGPASSWORD=\$\{POSTGRES_PASSWORD:-\}$/m)
     assert.doesNotMatch(readRepositoryFile('docker/other-database.env'), /POSTGRES_PASSWORD/)
+  })
+
+  it('has no default for a password', () => {
+    assert.doesNotMatch(readRepositoryFile('docker-compose.yaml'), /PASSWORD:?-[^}]/)
+  })
+
+  it('allows a login to Grafana only with GRAFANA_PASSWORD, and applies that to an existing volume', async (t) => {
+    const directory = await temporaryDirectory(t)
+    await writeFile(`${directory}/grafana.db`, '')
+    const [, options = '', script = ''] = getService('grafana').entrypoint ?? []
+    const stubs = 'grafana() { read -r password; echo "reset to $password"; }; cat() { echo random; }\n'
+    const report = 'echo "$GF_SECURITY_ADMIN_PASSWORD $GF_AUTH_BASIC_ENABLED $GF_AUTH_DISABLE_LOGIN_FORM"'
+    const command = stubs + script.replaceAll('$$', () => '$').replace('exec /run.sh', () => report)
+    function start(password: string): string {
+      const env = { GF_PATHS_DATA: directory, GF_SECURITY_ADMIN_PASSWORD: password }
+      return spawnSync('/bin/sh', [options, command], { env, encoding: 'utf8' }).stdout.trim()
+    }
+    assert.equal(start(''), 'random false true')
+    assert.equal(start('secret'), 'reset to secret\nsecret')
+  })
+
+  it('tells every node where the dashboard is published, so that it can check the Host header', () => {
+    for (const name of ['bootstrap', ...SIGNERS]) {
+      assert.equal(getService(name).environment?.['GP_PUBLISHEDHOST'], '${DASHBOARD_HOST:-127.0.0.1}', name)
+    }
   })
 
   it('does not pass COMPOSE_PROFILES to services, since --profile does not set it', () => {

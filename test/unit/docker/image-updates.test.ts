@@ -24,7 +24,7 @@ describe('updates of container images', () => {
   it("can't change the Debian release of Postgres, which is the same for the test of a backup and the chart", () => {
     const pinned = /image: postgres:\d+-[a-z]+$/gm
     for (const file of ['docker/lib/test-backup.yaml', 'charts/gossip-price/values.yaml']) {
-      assert.deepEqual(findAll(file, pinned), findAll('docker-compose.yaml', pinned))
+      assert.deepEqual(new Set(findAll(file, pinned)), new Set(findAll('docker-compose.yaml', pinned)))
     }
   })
 
