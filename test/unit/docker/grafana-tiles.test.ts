@@ -25,6 +25,7 @@ const SIGNER_METRICS = {
   gp_price_overdue: 0,
   gp_last_quorum_timestamp_seconds: 0,
   gp_reachable_signers: 4,
+  gp_signing_signers: 4,
   gp_minimum_signers: 3,
   gp_outbox_age_seconds: 0,
 }
