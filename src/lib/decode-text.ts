@@ -40,6 +40,15 @@ export function decodeText(bytes: Uint8Array, file: string): string {
   return normalizeText(text)
 }
 
+/**
+ * Decodes a file as a browser would. Invalid bytes become U+FFFD, and byte-order marks are only removed from the start, because
+ * the others can change how a page is parsed.
+ */
+export function decodeLeniently(bytes: Uint8Array): string {
+  const text = new TextDecoder(detectEncoding(bytes)).decode(bytes)
+  return text.replace(/^\uFEFF+/, '').replace(/\r\n?/g, '\n')
+}
+
 /** Detects UTF-16 by its byte-order mark, and assumes UTF-8 otherwise. */
 export function detectEncoding([first, second]: Uint8Array): TextEncoding {
   if (first === 0xff && second === 0xfe) return 'utf-16le'
@@ -51,7 +60,7 @@ function createDecodingError(bytes: Uint8Array, encoding: TextEncoding, file: st
   if (encoding !== 'utf-8') return new TextFileError(file, `it contains invalid ${encoding.toUpperCase()}`)
   if (bytes.includes(0)) return new TextFileError(file, explainZeroBytes(bytes))
 
-  const partialText = normalizeText(new TextDecoder().decode(bytes))
+  const partialText = normalizeText(decodeLeniently(bytes))
   const reason = 'it is not valid UTF-8, and may use a legacy encoding such as Windows-1252: save it as UTF-8'
   return new TextFileError(file, reason, partialText)
 }

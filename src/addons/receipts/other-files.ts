@@ -2,7 +2,7 @@
  * Decodes the files that users submit for checking. People often pick the wrong file, such as a PDF or an email, so this also
  * recognizes common kinds of file that are not proofs and explains what to do instead.
  */
-import { TextFileError, decodeText, detectEncoding } from '../../lib/decode-text.ts'
+import { decodeLeniently, detectEncoding } from '../../lib/decode-text.ts'
 import { tryParseJson } from '../../lib/text.ts'
 import { ProofFileError } from './proof-file-error.ts'
 import { hasSplitCharacter, joinSplitCharacters } from './wrapped-lines.ts'
@@ -108,14 +108,22 @@ export function readDocuments(bytes: Uint8Array): readonly string[] {
   const binaryType = findFileType(BINARY_FILE_TYPES, readMagicBytes(bytes))
   if (binaryType !== undefined) throw new ProofFileError('not-a-proof', binaryType.explanation)
 
-  const text = decodeDocument(bytes)
+  const text = decodeLeniently(bytes)
+  if (text.includes('\0')) throw new ProofFileError('not-a-proof', UNKNOWN_FILE_MESSAGE)
   if (concealsOtherFile(bytes)) {
     throw new ProofFileError('not-a-proof', `it conceals a web archive or a PDF. ${ASK_FOR_ORIGINAL}`)
   }
-  if (isHtmlDocument(text)) return [decodeLikeBrowser(bytes)]
+  if (isHtmlDocument(text)) {
+    const isSplit = detectEncoding(bytes) === 'utf-8' && hasSplitCharacter(text)
+    return [isSplit ? decodeLeniently(joinSplitCharacters(bytes)) : text]
+  }
 
-  const lines = text.split('\n').filter((line) => line.trim() !== '')
-  const isJsonLines = lines.length > 1 && lines.every((line) => /^\s*\{.*\}\s*$/.test(line))
+  // Trimming also removes the byte-order marks of concatenated files.
+  const lines = text
+    .split('\n')
+    .map((line) => line.trim())
+    .filter((line) => line !== '')
+  const isJsonLines = lines.length > 1 && lines.every((line) => /^\{.*\}$/.test(line))
   return isJsonLines ? lines : [text]
 }
 
@@ -131,23 +139,4 @@ function concealsOtherFile(bytes: Uint8Array): boolean {
 function readMagicBytes(bytes: Uint8Array): string {
   const characters = Array.from(bytes.subarray(0, 64), (byte) => (byte < 0x20 ? '.' : String.fromCharCode(byte)))
   return characters.join('')
-}
-
-/** Unlike `decodeText`, this keeps byte-order marks in the middle of a page, because they can change how it is parsed. */
-function decodeLikeBrowser(bytes: Uint8Array): string {
-  const decoder = new TextDecoder(detectEncoding(bytes))
-  let text = decoder.decode(bytes)
-  if (decoder.encoding === 'utf-8' && hasSplitCharacter(text)) text = decoder.decode(joinSplitCharacters(bytes))
-  return text.replace(/^\uFEFF+/, '').replaceAll(/\r\n?/g, '\n')
-}
-
-function decodeDocument(bytes: Uint8Array): string {
-  try {
-    return decodeText(bytes, 'it')
-  } catch (error) {
-    if (!(error instanceof TextFileError)) throw error
-    // A few invalid bytes are acceptable, because a browser would display them as replacement characters too.
-    if (error.partialText !== undefined) return error.partialText
-    throw new ProofFileError('not-a-proof', UNKNOWN_FILE_MESSAGE, { cause: error })
-  }
 }

@@ -1,7 +1,7 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { TestContext } from 'node:test'
-import type { Page } from 'playwright-core'
+import type { BrowserContextOptions, Page } from 'playwright-core'
 import { loadAssets } from '../../../src/api/web/assets.ts'
 import { openBrowser } from './chromium.ts'
 import { defer } from '../defer.ts'
@@ -43,9 +43,9 @@ export async function serve(t: TestContext): Promise<Served> {
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/value.html`, sent }
 }
 
-export async function openPhone(t: TestContext, url: string): Promise<Page> {
+export async function openPhone(t: TestContext, url: string, options: BrowserContextOptions = {}): Promise<Page> {
   const browser = await openBrowser()
-  const context = await browser.newContext({ viewport: { width: 390, height: 800 }, acceptDownloads: true })
+  const context = await browser.newContext({ viewport: { width: 390, height: 800 }, acceptDownloads: true, ...options })
   defer(t, () => context.close())
   const page = await context.newPage()
   await page.goto(url)

@@ -119,10 +119,6 @@ export const WORDS = {
   ambiguous:
     compileTerms(`payout, payouts, refund, refunds, buy, buys, bought, sell, sells, sold, sale, sales, purchase, purchases, fee, fees,
     interest, =credit, =debit, *erstattung*, gebuhr, gebuhren, kauf, verkauf, achat, vente, compra, venta`),
-  /** The ambiguous words that are the two sides of a trade. If one of them has the wrong direction, so does the other. */
-  trade:
-    compileTerms(`buy, buys, bought, sell, sells, sold, sale, sales, purchase, purchases, =credit, =debit, kauf, verkauf, achat, vente,
-    compra, venta`),
   total:
     compileTerms(`total, totals, subtotal*, sub-total*, sum, sums, *summe, gesamt*, balance, *saldo, *vortrag, *bestand, stand,
     kontostand, ubertrag, carried forward, carried over, brought forward, brought over, solde, somme, suma, soma, razem, totale,

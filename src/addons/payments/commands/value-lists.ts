@@ -22,8 +22,11 @@ export async function openWithListAnswers(
   flags: ListFlags,
   open: (answers: ListAnswers) => Promise<OpenedPayments>,
 ): Promise<OpenedPayments> {
-  const lastAnswers = toAnswers(flags, (values) => values.at(-1))
-  const repeatedOptions = LIST_OPTIONS.filter((option) => new Set(flags[option]).size > 1)
+  // A table's own direction must not be lost to a later `--sent none`.
+  const hasOwnDirection = flags.sent?.some((list) => /:(?:all|none)(?:,|$)/.test(list)) === true
+  const joinedFlags = hasOwnDirection ? { ...flags, sent: [flags.sent?.join() ?? ''] } : flags
+  const lastAnswers = toAnswers(joinedFlags, (values) => values.at(-1))
+  const repeatedOptions = LIST_OPTIONS.filter((option) => new Set(joinedFlags[option]).size > 1)
   if (repeatedOptions.length === 0) return open(lastAnswers)
 
   try {

@@ -25,6 +25,13 @@ export function isUserOverride(override: RowOverride | undefined): boolean {
   return override !== undefined && override.reason === undefined
 }
 
+/** Describes what an override puts in place of its row's amount and time. The result is empty if it changes neither. */
+export function describeCorrection({ amount, time, treat }: RowOverride): string {
+  if (treat === 'skip') return ''
+  const corrections = Object.entries({ amount, time }).filter(([, value]) => value !== undefined)
+  return corrections.map(([name, value]) => `${name} set to ${value}`).join(' and ')
+}
+
 /** Records each row's content in its override, so that the override can be saved. */
 export function addRowContents(overrides: readonly RowOverride[], grid: Grid): readonly RowOverride[] {
   if (overrides.length === 0) return []

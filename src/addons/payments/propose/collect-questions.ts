@@ -8,7 +8,7 @@ import type { MappingProposal } from './propose-mapping.ts'
  * an incomplete list of types would skip the types that appear later.
  */
 const ROW_OPTIONS: readonly Question['option'][] = ['amount', 'asset', 'otherSide']
-const TYPE_OPTIONS: readonly Question['option'][] = ['types', 'sent', 'treat']
+const TYPE_OPTIONS: readonly Question['option'][] = ['types', 'sent', 'treat', 'row']
 
 /** Returns each distinct question that can be answered now, prefixed with the names of the sheets that raise it. */
 export function collectQuestions(proposals: readonly MappingProposal[], answers: Answers): readonly Question[] {
@@ -43,6 +43,8 @@ export function collectQuestions(proposals: readonly MappingProposal[], answers:
 }
 
 function addPrefix(question: Question, prefix: string): Question {
+  const hasPrefix = question.option === 'row' || question.answers.every((answer) => answer.startsWith(prefix))
+  if (hasPrefix) return question
   return { ...question, answers: question.answers.map((list) => list.replace(/^|,/g, (comma) => comma + prefix)) }
 }
 

@@ -4,7 +4,7 @@ import { type Price, formatPrice, parsePrice } from '../../../protocol/price.ts'
 import { parseCellTime } from '../cells/dates.ts'
 import { readCsv } from '../files/csv.ts'
 import { SpreadsheetError, formatCell } from '../files/grid.ts'
-import type { NamedBytes } from '../files/open-spreadsheet.ts'
+import { type NamedBytes, decodeTextFile } from '../files/open-spreadsheet.ts'
 import { MAX_UNPACKED_BYTES } from '../files/limits.ts'
 
 /** The search for the most recent rate covers this many days. Banks are never closed for a whole week. */
@@ -103,7 +103,7 @@ export async function readOfficialRates(file: NamedBytes, currencies: Currencies
 
 /** Returns the rates by day. Days on which either currency has no rate are left out. */
 function parseRates({ name, bytes }: NamedBytes, currencies: Currencies): ReadonlyMap<string, EuroRates> {
-  const [grid] = readCsv(bytes).grids
+  const [grid] = readCsv(new TextEncoder().encode(decodeTextFile({ name, bytes }))).grids
   const [headers = [], ...rows] = (grid?.rows ?? []).map((row) => row.map(formatCell))
   const hasCurrency = (currency: string): boolean => currency === 'EUR' || headers.includes(currency)
   if (currencies.from === 'USDC' && !hasCurrency('USDC')) throw new SpreadsheetError(USDC_CONVERSION_MESSAGE)

@@ -44,9 +44,13 @@ export async function saveMapping(content: string | Uint8Array, options?: ReadOp
   return formatMappingFile(createMappingFile(await readTable(content, options)))
 }
 
-/** Reads several tables together, as the files `a.csv`, `b.csv` and so on. Times without a zone are in UTC. */
+/** Reads several tables together, as the files `a.csv`, `b.csv` and so on. By default, times are in UTC, and signs are trusted. */
 export async function readTables(contents: readonly string[], answers: Answers = {}): Promise<readonly PaymentSheet[]> {
   const inputs = contents.map((content, index) => ({ name: `${'abcdef'[index]}.csv`, bytes: toBytes(content) }))
-  const files = await readPaymentFiles(inputs, { base: 'ETH', nowMs: NOW, answers: { timezone: 'UTC', ...answers } })
+  const files = await readPaymentFiles(inputs, {
+    base: 'ETH',
+    nowMs: NOW,
+    answers: { timezone: 'UTC', sent: 'none', ...answers },
+  })
   return files.flatMap(({ sheets }) => sheets)
 }

@@ -54,6 +54,8 @@ interface SampleOptions {
   readonly hasPair?: (pair: string, round: Round) => boolean
   /** Pairs that never have a price. */
   readonly unpriced?: readonly string[]
+  /** @default test-network */
+  readonly network?: string
 }
 
 /** Signed days of `test-network`, in which each price is the number of its round in units of 10^-6. */
@@ -72,13 +74,14 @@ export function createSampleDays({
   unsigned = [],
   hasPair = () => true,
   unpriced = [],
+  network = SETTINGS.network,
 }: SampleOptions): SampleDays {
   const days: StoredDay[] = []
   const statements = new Map<StatementId, PriceStatement>()
   const createRoundContent = (pair: string, round: Round): RoundContent => {
     const ids = (unpriced.includes(pair) ? [] : proposers).map(({ address: proposer }, index) => {
       const price = (BigInt(round) * 10n ** 12n + BigInt(index)) as Price
-      const made = statement({ pair, price, observedAt: round * INTERVAL_MS + index, proposer })
+      const made = statement({ network, pair, price, observedAt: round * INTERVAL_MS + index, proposer })
       const id = digest(made)
       statements.set(id, made)
       return id
@@ -87,14 +90,19 @@ export function createSampleDays({
   }
   for (let day = first; day < first + count; day++) {
     if (unsigned.includes(day)) continue
-    const [from, before] = [getFirstRoundOfDay(day, SETTINGS), getFirstRoundOfDay(day + 1, SETTINGS)]
+    const timing = { ...SETTINGS, network }
+    const [from, before] = [getFirstRoundOfDay(day, timing), getFirstRoundOfDay(day + 1, timing)]
     const rounds = Array.from({ length: before - from }, (_, index) => (from + index) as Round)
     const contents = pairs.flatMap((pair) =>
       rounds.filter((round) => hasPair(pair, round)).map((round) => createRoundContent(pair, round)),
     )
     const history = days.filter(({ record }) => record.day <= day - ANCESTOR_DELAY_DAYS)
     days.push(
-      signDay(day as DayNumber, contents, { history, signers: typeof signers === 'function' ? signers(day) : signers }),
+      signDay(day as DayNumber, contents, {
+        network,
+        history,
+        signers: typeof signers === 'function' ? signers(day) : signers,
+      }),
     )
   }
   return { days, statements }
@@ -107,7 +115,8 @@ export function createSampleDays({
  */
 export function createArchiveFiles({ days, statements }: SampleDays, versions = '[]'): Map<string, string> {
   const pairs = [...new Set(days.flatMap(({ rounds }) => rounds.map(({ pair }) => pair)))]
-  const index = createDayIndex(days, { ...SETTINGS, pairs })
+  const network = days[0]?.record.network ?? SETTINGS.network
+  const index = createDayIndex(days, { ...SETTINGS, network, pairs })
   if (index === undefined) throw new Error('there are no days')
   const files = new Map([
     [DAY_INDEX_PATH, serializeDayIndex(index)],
@@ -123,7 +132,7 @@ export function createArchiveFiles({ days, statements }: SampleDays, versions = 
         return { round, ids, price: { price: `${price}`, observedAt: `${observedAt}`, source, proposer } }
       })
       const text = serializeDayFile({ record, pairPath: computePairPath(rounds, pair).map(toHex), rounds: listed })
-      files.set(getDayFilePath(pair, record.day, SETTINGS.network), text)
+      files.set(getDayFilePath(pair, record.day, network), text)
     }
   }
   return files

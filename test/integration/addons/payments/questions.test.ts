@@ -18,10 +18,10 @@ const oneLedger = fc.tuple(arbitraryLedger())
 const twoLedgers = fc.tuple(arbitraryLedger({ name: 'a.csv' }), arbitraryLedger({ name: 'b.csv', day: '2026-11-06' }))
 
 /** Returns the sheets, or the questions that prevent them from being read. */
-async function read(ledgers: readonly Ledger[], answers: Answers) {
+async function read(ledgers: readonly Ledger[], answers: Answers, needsDirections = true) {
   const inputs = ledgers.map(({ name, text }) => ({ name, bytes: Buffer.from(text) }))
   try {
-    const files = await readPaymentFiles(inputs, { base: 'ETH', nowMs: NOW, answers })
+    const files = await readPaymentFiles(inputs, { base: 'ETH', nowMs: NOW, answers, needsDirections })
     return { sheets: files.flatMap(({ sheets }) => sheets), questions: [] }
   } catch (error) {
     if (!(error instanceof QuestionError)) throw error
@@ -33,7 +33,7 @@ function addAnswers(ledgers: readonly Ledger[], answers: Answers, questions: rea
   const questionsByOption = Map.groupBy(questions, ({ option }) => option)
   const newAnswers = Array.from(questionsByOption, ([option, sameOption]) => {
     const chosen = sameOption.flatMap((question) => chooseAnswers(ledgers, option, question.answers))
-    return [option, option === 'treat' ? chosen : chosen.join()]
+    return [option, option === 'treat' ? [...(answers.treat ?? []), ...chosen] : chosen.join()]
   })
   return { ...answers, ...Object.fromEntries(newAnswers) }
 }
@@ -44,7 +44,7 @@ async function answerQuestions(ledgers: readonly Ledger[]) {
   const seenTexts = new Set<string>()
   for (let round = 0; round < MAX_ROUNDS; round++) {
     const { sheets, questions } = await read(ledgers, answers)
-    if (questions.length === 0) return { sheets, answers }
+    if (questions.length === 0) return sheets
     for (const { text } of questions) {
       assert.ok(!seenTexts.has(text), `asked again: ${text}`)
       seenTexts.add(text)
@@ -59,23 +59,6 @@ function listAmounts({ payments }: { payments: readonly { row: number; amount: s
 }
 
 describe('a generated ledger', () => {
-  it('has a guess for exactly the rows whose direction comes from an ambiguous word', async () => {
-    const property = fc.asyncProperty(arbitraryLedger({ layouts: [LAYOUTS.unsigned] }), async (ledger) => {
-      const { sheets, answers } = await answerQuestions([ledger])
-      const [sheet = assert.fail()] = sheets
-      for (const { row, amount, typeValues } of sheet.payments) {
-        const [type = ''] = typeValues
-        const guess = sheet.guesses.find(({ rows }) => rows.includes(row))
-        const wasAsked = type === 'payouts' && answers.sent !== undefined && guess === undefined
-        const isAmbiguous = ['payouts', 'refund', 'buy', 'sell'].includes(type) && !wasAsked
-        assert.equal(guess !== undefined, isAmbiguous)
-        if (guess === undefined) assert.equal(amount, ledger.payments.get(row + 1))
-        else assert.equal(guess.direction, amount.startsWith('-') ? 'out' : 'in')
-      }
-    })
-    await fc.assert(property, RUNS)
-  })
-
   it('applies an answer about one column to no other, even if the answer leaves out the column', async () => {
     const property = fc.asyncProperty(arbitraryLedger({ layouts: [LAYOUTS.signed] }), async (ledger) => {
       const { questions } = await read([ledger], {})
@@ -83,7 +66,7 @@ describe('a generated ledger', () => {
       fc.pre(question !== undefined && !question.text.includes('"Type"'))
 
       const types = question.answers.join().replaceAll('status:', '')
-      const [sheet = assert.fail()] = (await read([ledger], { types, sent: 'none' })).sheets
+      const [sheet = assert.fail()] = (await read([ledger], { types, sent: 'none' }, false)).sheets
       const typeColumn = sheet.mapping.types.find(({ column }) => column === 'Type') ?? assert.fail()
       assert.ok(!Object.values(typeColumn.values).includes('skip'))
     })
@@ -93,16 +76,9 @@ describe('a generated ledger', () => {
   for (const [title, ledgerList] of Object.entries({ alone: oneLedger, 'next to another one': twoLedgers })) {
     it(`gets the right amounts from the offered answers, without a repeated question: ${title}`, async () => {
       const property = fc.asyncProperty(ledgerList as fc.Arbitrary<Ledger[]>, async (ledgers) => {
-        const { sheets, answers } = await answerQuestions(ledgers)
-        const guesses = sheets.flatMap((sheet) => sheet.guesses)
-        const settled = await read(ledgers, addAnswers(ledgers, answers, guesses))
         assert.deepEqual(
-          settled.sheets.map(listAmounts),
+          (await answerQuestions(ledgers)).map(listAmounts),
           ledgers.map(({ payments }) => payments),
-        )
-        assert.deepEqual(
-          settled.sheets.flatMap((sheet) => sheet.guesses),
-          [],
         )
       })
       await fc.assert(property, RUNS)

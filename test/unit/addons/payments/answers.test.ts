@@ -25,13 +25,16 @@ describe('answers that release 1.0 accepted for a column of placeholders', () =>
 
   it('skip the rows with a dash, although only another table raises the question', async () => {
     const statuses = createTable('Amount,Asset,Status', '0.02,ETH,completed', '0.03,ETH,pending')
-    assert.equal(await getTotal([invoices, statuses], { types: 'a17,completed' }), '0.52')
+    assert.equal(await getTotal([invoices, statuses], { types: 'a17,completed', sent: 'none' }), '0.52')
   })
 
-  it('restrict --sent all to that table', async () => {
+  it('restrict --sent all to that table, and still ask about the other one', async () => {
     const receipts = createTable('Amount,Asset', '0.007,ETH')
-    assert.equal(await getTotal([invoices, receipts], { types: '-,a17', sent: 'all' }), '-3.593')
-    assert.equal(await getTotal([invoices, receipts], { treat: ['a17=signed'], sent: 'all' }), '-3.593')
+    assert.ok(
+      (await listChoices([invoices, receipts], { types: '-,a17', sent: 'all' })).includes('sent all,2.csv:none'),
+    )
+    assert.equal(await getTotal([invoices, receipts], { types: '-,a17', sent: 'all,2.csv:none' }), '-3.593')
+    assert.equal(await getTotal([invoices, receipts], { treat: ['a17=signed'], sent: 'all,2.csv:none' }), '-3.593')
   })
 
   it('leave a table alone if its dashes raised no question', async () => {
@@ -71,13 +74,13 @@ describe('a question about the unit or the asset', () => {
   it('offers the unit if a column only seems to name assets', async () => {
     const tables = [createTable('Amount,Desk', '2,OTC', '0.5,OTC'), createTable('Amount,Asset', '0.1,ETH')]
     assert.deepEqual(await listChoices(tables), ['asset 1.csv:Desk', 'unit 1.csv:ETH'])
-    assert.equal(await getTotal(tables, { unit: '1.csv:ETH' }), '2.6')
+    assert.equal(await getTotal(tables, { unit: '1.csv:ETH', sent: 'none' }), '2.6')
   })
 
   it('lets each table have its own unit', async () => {
     const tables = [createTable('Amount', '1500000000000000000'), createTable('Amount', '250000000')]
     assert.ok((await listChoices(tables)).includes('unit 1.csv:wei'))
     assert.ok((await listChoices(tables, { unit: '1.csv:wei' })).includes('unit 1.csv:wei,2.csv:gwei'))
-    assert.equal(await getTotal(tables, { unit: '1.csv:wei,2.csv:gwei' }), '1.75')
+    assert.equal(await getTotal(tables, { unit: '1.csv:wei,2.csv:gwei', sent: 'none' }), '1.75')
   })
 })

@@ -159,7 +159,7 @@ describe('several tables', () => {
 
   it('apply an answer only to the tables that raised the question', async () => {
     const files = ['Time,Value\n@A,850000000000000000', 'Time,Amount\n@B,-0.3']
-    assert.equal(summarizeLines(await open(files, { unit: 'wei' })), BOTH)
+    assert.equal(summarizeLines(await open(files, { unit: 'wei', sent: 'none' })), BOTH)
   })
 
   it('keep the built-in types of a known export', async () => {
@@ -173,8 +173,8 @@ describe('several tables', () => {
     const rows = [header, [TIMES['B'] ?? '', 0.3]]
     const sheets = [november, ...['Withdrawals', 'BTC', 'Summary'].map((name) => ({ name, rows }))]
     const bytes = await writeXlsx({ sheets })
-    assert.deepEqual(await listQuestions([bytes]), ['sent'])
-    const files = await open([bytes], { sent: 'withdrawals' })
+    assert.deepEqual(await listQuestions([bytes]), ['sent', 'sent'])
+    const files = await open([bytes], { sent: 'Withdrawals:all,none' })
     assert.equal(summarizeLines(files), `${BOTH}, other-asset`)
     assert.equal(files.flatMap(listFileCautions).at(-1), 'file 0: not read: sheet "Summary"')
   })

@@ -158,7 +158,7 @@ describe('an export and its renamed copy', () => {
     const files = await readPaymentFiles(inputs, {
       base: 'ETH',
       nowMs: Date.parse('2026-12-21'),
-      answers: { timezone: 'UTC' },
+      answers: { timezone: 'UTC', sent: 'none' },
     })
     assert.deepEqual(
       files.map(({ sheets }) => sheets[0]?.payments.length),

@@ -53,7 +53,7 @@ describe('content that casts doubt on a default', () => {
     'a second asset': ['Time,Coin,Token,Amount\n@1,ETH,BETH,0.5', { sent: 'all' }, '-0.5'],
     'nothing but payouts': ['Time,Type,ETH\n@1,Payout,0.5', { sent: 'none' }, '0.5'],
     'a pair that is priced in ether': [
-      'Time,Pair,Side,Quantity,Cost\n@1,ETH/USD,buy,2,5000\n@2,UNI/ETH,buy,100,0.25\n@3,UNIETH,sell,50,0.125',
+      'Time,Pair,Side,Quantity,Cost\n@1,ETH/USD,buy,2,5000\n@2,UNI/ETH,buy,100,0.25\n@3,UNIETH,sell,-50,0.125',
       { otherSide: 'Cost' },
       '2, -0.25, 0.125',
     ],
@@ -113,10 +113,13 @@ describe('an ambiguous word', () => {
     'in a table with signs': ['Time,Type,ETH\n@1,buy,2\n@2,sell,-0.1', []],
   }
   for (const [title, [table, answers]] of Object.entries(cases)) {
-    it(`causes ${answers.length > 0 ? 'a' : 'no'} guess ${title}`, async () => {
-      const guesses = (await readTable(table))[0]?.sheets[0]?.guesses
+    it(`causes ${answers.length > 0 ? 'a' : 'no'} question ${title}`, async () => {
+      const questions = await readTable(table).then(
+        () => [],
+        (error: QuestionError) => error.questions,
+      )
       assert.deepEqual(
-        guesses?.map((guess) => guess.answers[0]),
+        questions.map((question) => question.answers[0]),
         answers,
       )
     })
@@ -207,8 +210,10 @@ describe('a saved mapping', () => {
     const types = [{ column: 'Kind', values: { Gift: 'out', constructor: 'skip' } }]
     const mapping = JSON.stringify({ version: 1, tables: [{ time: 'When', amounts: [{ column: 'Right' }], types }] })
     assert.equal(await readOutcomes(table, { mapping }), '-5, no-payment')
-    const { partial } = (await readTable(table, { amount: 'Left' }).catch((error: unknown) => error)) as QuestionError
-    const mappingFile = partial?.mappingFile ?? assert.fail()
+    const { partialMapping } = (await readTable(table, { amount: 'Left' }).catch(
+      (error: unknown) => error,
+    )) as QuestionError
+    const mappingFile = partialMapping ?? assert.fail()
     assert.equal(await readOutcomes(table, { mapping: mappingFile.replaceAll('null', '"in"') }), '1, 2')
   })
 

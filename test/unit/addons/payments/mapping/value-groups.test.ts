@@ -77,8 +77,11 @@ describe('values that differ only in an identifier', () => {
     assert.equal(await readOutcomes(createTable(complete(3)), { mapping }), 'no-payment')
   })
 
-  it('are still counted without a question if they are fees or transfers, as in release 1.4', async () => {
-    assert.equal(await readOutcomes(createTable('Deposit', `Fee: ${createHash(1)}`)), '0.1, -0.2')
+  it('are still counted if they are fees or transfers, as in release 1.4', async () => {
+    assert.equal(
+      await readOutcomes(createTable('Deposit', `Fee: ${createHash(1)}`), { treat: ['fee=out'] }),
+      '0.1, -0.2',
+    )
     const transfers = `Date,Type,Received ETH,Sent ETH\n@1,Transfer: ${createHash(1)},0.3,0.1`
     assert.equal(await readOutcomes(transfers), await readOutcomes(transfers.replace(createHash(1), 'x')))
   })
@@ -86,7 +89,9 @@ describe('values that differ only in an identifier', () => {
   it('cause a question about a doubtful word only if there are several, as in release 1.4', async () => {
     for (const word of ['debit:', 'dr', 'sold', 'open', 'new']) {
       const values = [1, 2].map((index) => `${word} ${createHash(index)}`)
-      assert.equal(await readOutcomes(createTable(...values.slice(1)).replace('Status', 'Type')), '0.1')
+      // These two can stand for either direction, however many rows have them.
+      const treat = ['debit', 'sold'].filter((type) => word.startsWith(type)).map((type) => `${type}=in`)
+      assert.equal(await readOutcomes(createTable(...values.slice(1)).replace('Status', 'Type'), { treat }), '0.1')
       assert.equal((await readQuestions(createTable(...values).replace('Status', 'Type'))).length, 1)
     }
   })

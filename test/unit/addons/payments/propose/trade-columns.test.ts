@@ -11,21 +11,23 @@ const TRADES = `Date,Side,Coin,Amount,Price,Currency,Total
 @1,Buy,LINK,50.5,0.005,ETH,0.2525
 @2,Sell,LINK,20.5,0.006,ETH,0.1230`
 
+const SIDES = ['buy=in', 'sell=out']
+
 const listChoices = async (...args: Parameters<typeof readQuestions>) =>
   (await readQuestions(...args)).map(({ option, answers }) => `${option}: ${answers.join()}`)
 
 describe('trades of another coin that are priced in ether', () => {
-  it('lead to the right amounts in two questions', async () => {
+  it('lead to the right amounts through their questions', async () => {
     assert.deepEqual(await listChoices(TRADES), ['asset: Coin,Currency'])
     assert.deepEqual(await listChoices(TRADES, { asset: 'Coin' }), ['otherSide: Total,none'])
-    assert.equal(await readOutcomes(TRADES, { asset: 'Coin', otherSide: 'Total' }), '-0.2525, 0.123')
+    assert.equal(await readOutcomes(TRADES, { asset: 'Coin', otherSide: 'Total', treat: SIDES }), '-0.2525, 0.123')
   })
 
   for (const quote of ['Quote', 'Price Currency']) {
     it(`are not left out if "${quote}" has the currency of the price`, async () => {
       const table = `Date,Side,Base,${quote},Amount,Price,Total\n@1,Buy,LINK,ETH,50.5,0.005,0.2525\n@2,Buy,ETH,USD,1.5,3000,4500`
       assert.deepEqual(await listChoices(table, { asset: 'Base' }), ['otherSide: Total,none'])
-      assert.equal(await readOutcomes(table, { asset: 'Base', otherSide: 'Total' }), '-0.2525, 1.5')
+      assert.equal(await readOutcomes(table, { asset: 'Base', otherSide: 'Total', treat: ['buy=in'] }), '-0.2525, 1.5')
     })
   }
 
@@ -34,7 +36,7 @@ describe('trades of another coin that are priced in ether', () => {
   })
 
   it('get a note if a saved mapping reads the quantities as ether', async () => {
-    const [file] = await readTable(TRADES, { mapping: await saveMapping(TRADES, { asset: 'Currency' }) })
+    const [file] = await readTable(TRADES, { mapping: await saveMapping(TRADES, { asset: 'Currency', treat: SIDES }) })
     assert.match(file?.sheets[0]?.cautions.join() ?? '', /--asset/)
   })
 

@@ -1,20 +1,22 @@
 import { WORDS, findDirection, normalizeText } from '../cells/vocabulary.ts'
 import { formatRowNumbers } from '../files/grid.ts'
-import { type Guess, type MappingDraft, getSheetPrefix } from '../mapping/questions.ts'
+import { type MappingDraft, type Question, getSheetPrefix } from '../mapping/questions.ts'
 import type { Leg, Row } from '../mapping/read-rows.ts'
 import { formatRowKey } from '../mapping/row-overrides.ts'
 import { type TypeDraft, filterRows, findRows, findRowsTreatedAs, isNegative, nameValue } from './type-draft.ts'
 
-// A word such as "payout" or "buy" can stand for either direction. Scripts rely on the direction that release 1.0 assumed for it,
-// so that is still the default, but the user is told about it.
+// A word such as "payout" or "buy" can stand for either direction, depending on who is speaking and on what was traded.
 
-/** Lists the ambiguous types that decide the direction of their rows, in a sheet whose amounts have no signs. */
-export function listGuessedTypes(
+/**
+ * Returns a question about each ambiguous type that decides the direction of its rows, in a sheet whose amounts have no signs.
+ * It marks those types as undecided.
+ */
+export function questionAmbiguousTypes(
   columns: readonly TypeDraft[],
   amountColumn: string,
   draft: MappingDraft,
-): readonly Guess[] {
-  const guesses: Guess[] = []
+): readonly Question[] {
+  const questions: Question[] = []
   for (const column of columns.filter(({ isPreset, role }) => !isPreset && (role === 'type' || role === 'status'))) {
     const otherColumns = columns.filter((other) => other !== column)
     const decidedRows = findRowsTreatedAs(otherColumns, 'skip', 'in', 'out')
@@ -30,10 +32,11 @@ export function listGuessedTypes(
       const finding = `"${column.column}" says "${value}" in ${formatRowNumbers(indexes)}`
       const text = `${finding}, which can mean that "${amountColumn}" was received or sent`
       const answers = createAnswers(getSheetPrefix(draft) + nameValue(value, column, columns))
-      guesses.push({ option: 'treat', text, answers, direction, rows: indexes, isTrade: WORDS.trade.test(value) })
+      questions.push({ option: 'treat', text, answers })
+      column.treatments.set(value, null)
     }
   }
-  return guesses
+  return questions
 }
 
 /** The values of a yes-or-no column get their meaning from its header, such as "Refund?". */
@@ -41,17 +44,17 @@ function isAmbiguous(value: string, { column, read }: TypeDraft): boolean {
   return WORDS.ambiguous.test(read === 'flag' && value === 'out' ? normalizeText(column) : value)
 }
 
-function findRowsWithClearType(columns: readonly TypeDraft[], direction: Guess['direction']): ReadonlySet<Row> {
+function findRowsWithClearType(columns: readonly TypeDraft[], direction: 'in' | 'out'): ReadonlySet<Row> {
   const typeColumns = columns.filter(({ role }) => role === 'type')
   return findRows(typeColumns, (value, column) => findDirection(value) === direction && !isAmbiguous(value, column))
 }
 
-/** Lists the rows whose direction comes from an ambiguous word next to the amount, as in `refund 0.1 ETH`. */
-export function listGuessedAmounts(
+/** Returns a question about each row whose direction comes from an ambiguous word next to the amount, as in `refund 0.1 ETH`. */
+export function questionAmbiguousAmounts(
   columns: readonly TypeDraft[],
   rows: readonly Row[],
   draft: MappingDraft,
-): readonly Guess[] {
+): readonly Question[] {
   const decidedRows = findRowsTreatedAs(columns, 'skip', 'in', 'out')
   const openRows = rows.filter((row) => !decidedRows.has(row) && !isNegative(row) && row.override?.amount === undefined)
   return openRows.flatMap((row) => {
@@ -61,8 +64,7 @@ export function listGuessedAmounts(
 
     const text = `"${leg.source.column.name}" says "${word}" in row ${row.index + 1}, which can mean received or sent`
     const answers = createAnswers(formatRowKey(row.index, draft))
-    const direction = leg.isOutgoing ? 'out' : 'in'
-    return { option: 'row', text, answers, direction, rows: [row.index], isTrade: WORDS.trade.test(word) }
+    return { option: 'row', text, answers }
   })
 }
 
