@@ -30,7 +30,10 @@ export function adviseOnDeniedAccess(reason: string): string {
   const words = new Set(reason.split(/\W+/))
   for (const [privileges, objects] of Object.entries(WRITER_PRIVILEGES)) {
     const object = objects.find((name) => words.has(name))
-    if (object !== undefined) return `A node needs ${privileges} on ${object}. ${ROLE_FILES_ADVICE}`
+    if (object === undefined) continue
+    // Readers need no other privilege than SELECT, so they can follow this advice too.
+    const subject = privileges === 'SELECT' ? 'The role' : 'A node'
+    return `${subject} needs ${privileges} on ${object}. ${ROLE_FILES_ADVICE}`
   }
   return ROLE_FILES_ADVICE
 }
