@@ -118,6 +118,14 @@ describe('a membership change', () => {
     )
   })
 
+  it('raises an unsafe quorum when it replaces a key, with a note', () => {
+    const members = [...current.members, { signer: stranger, name: 'accra' }]
+    const ofFive = replaceMember(testMembership({ current: { ...current, members } }), 'lagos', 'kyoto')
+    assert.deepEqual([ofFive.change.minimum, ofFive.notes.length], [4, 1])
+    const ofFour = replaceMember(membership, 'lagos', 'kyoto')
+    assert.deepEqual([ofFour.change.minimum, ofFour.notes], [3, []])
+  })
+
   it('changes settings, given in the same format as the variables', () => {
     const flags = { addPair: ['BTC-USD,SOL-USD'], removePair: ['ETH-USD'], quietPeriod: '20', maxDeviation: '0.5' }
     const { change } = changeSettings(membership, flags)
