@@ -30,6 +30,7 @@ export const CHANGES = {
   'removed member': { from: THREE_OF_FOUR, to: { members: [0, 1, 2], minimum: 3 } },
   'removed member and lower quorum': { from: FOUR_OF_FIVE, to: THREE_OF_FOUR },
   'replaced member': { from: THREE_OF_FOUR, to: { members: [0, 1, 2, 4], minimum: 3 } },
+  'replaced member and higher quorum': { from: THREE_OF_FIVE, to: { members: [0, 1, 2, 3, 5], minimum: 4 } },
   'new pair': { from: THREE_OF_FOUR, to: TWO_PAIRS },
   'removed pair': { from: TWO_PAIRS, to: THREE_OF_FOUR },
   'other source': { from: THREE_OF_FOUR, to: { ...THREE_OF_FOUR, source: 'kraken' } },
@@ -48,6 +49,8 @@ export interface Absence {
   readonly until: number
   /** For this long after its return, the machine gets prices but no versions. */
   readonly lagMs: number
+  /** Machines that are cut off at the same site still reach each other. */
+  readonly site?: string
 }
 
 export interface ChangePlan {

@@ -28,7 +28,7 @@ import { RECOVERY_MS, recordErrors } from '../simulation.ts'
 import { type World, createWorld } from '../world.ts'
 import { ChangeChecker } from './change-checker.ts'
 import { APPROVAL_AT, type Absence, CHANGES, type ChangePlan, type PlannedSettings } from './change-plan.ts'
-import { LearningDelays } from './learning-delays.ts'
+import { CutOffs } from './cut-offs.ts'
 
 const DEFAULT_SETTINGS = { pairs: ['ETH-USD'], source: 'coinbase', quietPeriod: 30_000, deviation: 10_000_000 }
 /** The number of rounds between the start of the run and the round in which an undisturbed change begins. */
@@ -40,8 +40,6 @@ const APPROVAL_GAP_MS = 500
 
 export interface ChangeResult {
   readonly violation: Violation | undefined
-  /** The invalid rows that nodes wrote before they got the change. */
-  readonly excusedRows: number
   /** Whether the members have completed two versions of the change. */
   readonly wasRepeated: boolean
 }
@@ -63,7 +61,7 @@ class ChangeRun implements Cluster {
   /** The best chain that any machine has saved. */
   #trueChain: VersionChain
   readonly #completedIds = new Set<string>()
-  readonly #away = new Map<number, Absence['way']>()
+  readonly #away = new Map<number, Absence>()
   /** The absences that begin while their machine signs the change. */
   readonly #awaitingSignature = new Map<number, Absence>()
 
@@ -83,26 +81,25 @@ class ChangeRun implements Cluster {
     // The limit on a node's memory follows from these settings, so they have every pair that a change can add.
     const scenarioSettings = { ...settings.at(0 as Round), pairs: ['BTC-USD', 'ETH-USD'] }
     this.world = { ...baseWorld, settings, scenario: { ...scenario, settings: scenarioSettings } }
-    this.world.network.faults.isPartitioned = (sender, receiver) => this.#away.has(sender) || this.#away.has(receiver)
-    const learningDelays = new LearningDelays(this.world)
-    this.#checker = new ChangeChecker(this.world, learningDelays)
+    this.world.network.faults.isPartitioned = (sender, receiver) => this.#getSite(sender) !== this.#getSite(receiver)
+    const cutOffs = new CutOffs(this.world)
+    this.#checker = new ChangeChecker(this.world, cutOffs)
     const databaseCount = tables === 'shared' ? 1 : nodes
     this.databases = Array.from({ length: databaseCount }, (_, index) => this.#checker.createDatabase(index))
     this.machines = scenario.keys.map((key, index) => this.#createMachine(key, index, saved))
-    learningDelays.watch(this.machines)
+    cutOffs.watch(this.machines)
   }
 
   async run(): Promise<ChangeResult> {
     const checker = this.#checker
-    let excusedRows = 0
     await recordErrors(checker, async () => {
       const faultsEndMs = this.#scheduleEvents()
       const pricedRound = await this.#recover(faultsEndMs)
       await this.#settle()
-      excusedRows = checker.checkRows(this)
+      checker.checkRows(this)
       this.#checkProgress(pricedRound)
     })
-    return { violation: checker.violation, excusedRows, wasRepeated: this.#completedIds.size > 1 }
+    return { violation: checker.violation, wasRepeated: this.#completedIds.size > 1 }
   }
 
   #createMachine(key: PrivateKey, index: number, saved: SavedNetwork): Machine {
@@ -163,10 +160,13 @@ class ChangeRun implements Cluster {
     }
   }
 
-  #leave({ machine: index, way, until }: Absence): void {
+  #leave(absence: Absence): void {
+    const { machine: index, way, until } = absence
     const machine = this.#getMachine(index)
     this.world.trace.record(machine.name, `is ${way}`)
-    this.#away.set(index, way)
+    this.#away.set(index, absence)
+    // A machine that has kept a version to itself passes it on within its site.
+    if (absence.site !== undefined && machine.membership !== undefined) machine.membership.lostMessages = 'none'
     // Real nodes take a while to notice a dead connection.
     this.#runAt(this.#nowMs + DEAD_CONNECTION_TIMEOUT_US / 1_000, () => this.#disconnectIfAway(machine))
     if (way === 'restarted') machine.kill()
@@ -190,7 +190,7 @@ class ChangeRun implements Cluster {
   }
 
   #disconnectIfAway(machine: Machine): void {
-    const way = this.#away.get(machine.index)
+    const way = this.#away.get(machine.index)?.way
     if (way !== undefined && way !== 'frozen') this.#disconnect(machine)
   }
 
@@ -228,6 +228,12 @@ class ChangeRun implements Cluster {
       }
       if ((database.finality?.firstOpenRound ?? 0) <= round + 1) fail(`has not made round ${round + 1} final`)
     }
+  }
+
+  /** Only machines at the same site reach each other. */
+  #getSite(index: number): string {
+    const absence = this.#away.get(index)
+    return absence === undefined ? 'main' : (absence.site ?? `only ${index}`)
   }
 
   #getMachine(index: number): Machine {

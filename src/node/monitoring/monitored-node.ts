@@ -15,7 +15,10 @@ export interface MonitoredNode {
   readonly events: NodeEvents
   readonly engine: Engine
   readonly signer: Signer
-  readonly writer: Pick<TableWriter, 'countWaiting' | 'getOldestWaitMs' | 'getOutageMs' | 'getProblem' | 'hasStarted'>
+  readonly writer: Pick<
+    TableWriter,
+    'countWaiting' | 'getOldestWaitMs' | 'getOutageMs' | 'getProblem' | 'describeHold' | 'hasStarted'
+  >
   readonly clockMonitor: Pick<ClockMonitor, 'getProblem' | 'getOthersAheadMs'>
   readonly directory: NodeDirectory
   readonly topics: { readonly prices: Topic; readonly status: Topic; readonly refusals: Topic }

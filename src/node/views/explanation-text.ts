@@ -25,6 +25,8 @@ interface StatementContext {
   readonly causes?: readonly string[] | undefined
   /** Why this node can't write to the database at the moment. */
   readonly databaseProblem?: string | undefined
+  /** Why this node holds its rows back although they are due. */
+  readonly writeHold?: string | undefined
 }
 
 /** A proposal is "left out" if it gets no quorum although others in its round do. Each text follows the words "was left out because". */
@@ -90,7 +92,7 @@ function describeSignatures({ signers, minimum }: NonNullable<Story['statement']
 function describePhase(
   phase: Exclude<Story['phase'], 'committed' | 'unknown'>,
   expiresAtMs: number,
-  { quietEndsInMs = 0, databaseProblem }: StatementContext,
+  { quietEndsInMs = 0, databaseProblem, writeHold }: StatementContext,
 ): string {
   const dueIn = formatWholeSeconds(quietEndsInMs)
   switch (phase) {
@@ -103,6 +105,7 @@ function describePhase(
       if (databaseProblem !== undefined) {
         return toSentence(`its row is due, but this node cannot write to the database: ${databaseProblem}`)
       }
+      if (writeHold !== undefined) return toSentence(`its row is due, but ${writeHold}`)
       return 'Its quiet period is over, and its row is being written by this node or by another one.'
     case 'disputed':
       return (
@@ -257,6 +260,8 @@ interface RoundFailureContext {
   /** Why this node failed to propose a price. It is undefined if the node did propose one, or isn't a signer. */
   readonly localFailure: string | undefined
   readonly isDatabaseDown: boolean
+  /** See {@link StatementContext.writeHold}. */
+  readonly writeHold?: string | undefined
 }
 
 /**
@@ -266,13 +271,14 @@ interface RoundFailureContext {
  */
 export function describeRoundFailure(
   statements: readonly Story[],
-  { formatSigner, localFailure, isDatabaseDown }: RoundFailureContext,
+  { formatSigner, localFailure, isDatabaseDown, writeHold }: RoundFailureContext,
 ): string {
   for (const { phase } of statements) {
     const failure = FAILURES_AFTER_QUORUM[phase]
     if (failure !== undefined) return failure
   }
   if (statements.some(({ phase }) => phase === 'quorum' || phase === 'closed')) {
+    if (writeHold !== undefined && !isDatabaseDown) return `the price is signed, but ${writeHold}`
     const when = isDatabaseDown ? 'when the database is available again' : 'soon'
     return `the price is signed, and will be written ${when}`
   }

@@ -220,6 +220,7 @@ export class RoundExplainer {
     const record = this.#records.get(round)
     const formatSigner = (signer: Address): string => formatSignerLabel(settings, signer)
     const isDatabaseDown = node.writer.getProblem() !== undefined
+    const writeHold = node.writer.describeHold()
     const hasMissedStart = round * settings.intervalMs < this.#startedAtMs
     // The node remembers a round's `RoundRecord` for longer than the round's statements, so some statements may no longer be in memory.
     const hasForgottenStatements = record !== undefined && statements.length < record.statementCount
@@ -233,7 +234,7 @@ export class RoundExplainer {
         return `the reason is unknown, because this node ${cause}`
       }
       const localFailure = record.proposalFailures.get(pair)
-      return describeRoundFailure(pairStatements, { formatSigner, localFailure, isDatabaseDown })
+      return describeRoundFailure(pairStatements, { formatSigner, localFailure, isDatabaseDown, writeHold })
     }
 
     const failures = []

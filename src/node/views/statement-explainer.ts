@@ -124,6 +124,7 @@ export class StatementExplainer {
       quietEndsInMs: analysis?.quietEndsInMs,
       causes: analysis?.causes,
       databaseProblem: node.writer.getProblem(),
+      writeHold: node.writer.describeHold(),
     })
     return { ...fields, sentences }
   }

@@ -2,8 +2,6 @@
 
 import { getOldestOpenRound } from '../../core/consensus/timing.ts'
 import type { Comparison } from '../../core/finality/finality-rule.ts'
-import type { Clock } from '../../lib/clock.ts'
-import type { Address } from '../../protocol/address.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
 import { getHistoryRange } from './history-sync.ts'
@@ -11,12 +9,11 @@ import type { PeerSync, SessionResult } from './peer-sync.ts'
 import type { RequestStreams } from './request-streams.ts'
 
 export interface SignerComparisonComponents {
-  readonly clock: Clock
   readonly settings: SettingsByRound
   readonly sessions: Pick<PeerSync, 'syncNow'>
   readonly streams: Pick<RequestStreams, 'peers'>
-  /** Returns the peer id of another signer's node, if it is known. */
-  readonly findPeer: (signer: Address) => string | undefined
+  /** Returns the known peer ids of the other current signers. */
+  readonly listPeers: () => ReadonlySet<string>
   /** Dials a peer, unless it is connected. */
   readonly dial: (peerId: string) => void
 }
@@ -28,12 +25,10 @@ export interface SignerComparisonComponents {
  * @param required - how many comparisons a round needs. If there may be too few, the other signers are dialed for the next attempt
  */
 export async function compareWithSigners(
-  { clock, settings, sessions, streams, findPeer, dial }: SignerComparisonComponents,
+  { settings, sessions, streams, listPeers, dial }: SignerComparisonComponents,
   required: number,
 ): Promise<readonly Comparison[]> {
-  const signers = settings.signers.getSignersAt(getRoundAt(clock.now().wallMs, settings.intervalMs))
-  // A peer counts once, even if a dishonest signer claims it too.
-  const signerPeers = new Set(signers.flatMap((signer) => findPeer(signer) ?? []))
+  const signerPeers = listPeers()
   const connectedPeers = streams.peers().filter((peerId) => signerPeers.has(peerId))
 
   const peersToSync = connectedPeers.length >= required ? connectedPeers : []

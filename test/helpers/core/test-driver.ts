@@ -29,7 +29,7 @@ import { PendingRowsInMemory } from './pending-rows-in-memory.ts'
 import { RecordingCounters, RecordingLogger } from '../recorders.ts'
 import { SigningHistoryInMemory } from './signing-history-in-memory.ts'
 import { type TestSigner, alice, attestBy, bob, carol, price, statement } from '../protocol/statements.ts'
-import { NO_CHANGE_OBJECTION, NO_RESTART_CHECK } from '../no-guards.ts'
+import { NO_CHANGE_OBJECTION, NO_RESTART_CHECK, NO_FINAL_ROUNDS } from '../no-guards.ts'
 
 const curve = createKeyedHashCurve()
 export const attest = attestBy(curve)
@@ -115,6 +115,7 @@ export function createDriver(
   }
   const driver = new EngineDriver(
     {
+      ...NO_FINAL_ROUNDS,
       engine,
       signer,
       finalRoundAtStartup,

@@ -16,6 +16,7 @@ import { ManualClock } from '../manual-clock.ts'
 import { PendingRowsInMemory } from './pending-rows-in-memory.ts'
 import { RecordingCounters, RecordingLogger } from '../recorders.ts'
 import { INTERVAL_MS } from '../protocol/statements.ts'
+import { NO_VERSION_CHECK } from '../no-guards.ts'
 
 export const getRowIds = (priceRows: readonly PriceRow[]): StatementId[] =>
   priceRows.map(({ attestation }) => attestation.id)
@@ -105,6 +106,7 @@ export function createTestWriter(options: TestWriterOptions = {}): TestWriter {
   const store = new PendingRowsInMemory()
   const pendingRows = new PendingRows({ ...parts, store, rowRules: () => ANY_SIGNER_RULES })
   const writer = new TableWriter({
+    ...NO_VERSION_CHECK,
     ...parts,
     settings: { network: 'test-network', intervalMs: INTERVAL_MS },
     writtenRows: pendingRows,

@@ -23,7 +23,7 @@ import { createKeyedHashCurve } from '../core/keys/keyed-hash-curve.ts'
 import { RecordingCounters, RecordingLogger } from '../recorders.ts'
 import { alice, attestBy, bob, carol, dave, price, statement } from '../protocol/statements.ts'
 import { createNetworkSettings } from '../core/traffic.ts'
-import { NO_CHANGE_OBJECTION, NO_RESTART_CHECK } from '../no-guards.ts'
+import { NO_CHANGE_OBJECTION, NO_RESTART_CHECK, NO_VERSION_CHECK, NO_FINAL_ROUNDS } from '../no-guards.ts'
 
 // Run as a separate process by a test that kills it. This is alice's node with a real disk, and the test acts as its
 // table. It prints the stored rows (`owes` at the start, `kept`, `left`), sent messages (`sent`) and writes (`write`),
@@ -99,6 +99,7 @@ const table: PriceTable = {
   }),
 }
 const writer = new TableWriter({
+  ...NO_VERSION_CHECK,
   table,
   settings,
   clock,
@@ -131,6 +132,7 @@ const publish = (id: StatementId): void => {
 }
 const driver = new EngineDriver(
   {
+    ...NO_FINAL_ROUNDS,
     engine,
     signer,
     finalRoundAtStartup: undefined,

@@ -22,6 +22,7 @@ import { RecordingLogger } from '../../helpers/recorders.ts'
 import { INTERVAL_MS } from '../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 import { until } from '../../helpers/until.ts'
+import { NO_VERSION_CHECK } from '../../helpers/no-guards.ts'
 
 const NOW = Math.floor(Date.now() / INTERVAL_MS)
 const createPastRow = (roundsAgo: number, changes: { readonly price?: Price } = {}): PriceRow => {
@@ -46,6 +47,7 @@ async function startNode(t: TestContext, database: TestDatabase) {
   const pendingRows = new PendingRows({ ...components, rowRules, store: disk.pendingRows })
   shutdown.add('rows', () => pendingRows.stop())
   const writer = new TableWriter({
+    ...NO_VERSION_CHECK,
     ...components,
     table: openPriceTable(database),
     settings,

@@ -169,6 +169,13 @@ describe('engine driver', () => {
     assert.deepEqual([published, kinds, driver.hasProposed], [[], ['observed', 'not-proposed'], true])
   })
 
+  it('does not propose alone in an earlier final round, after a restart with a clock that was set back', async () => {
+    const settings = { ...createSettings([alice]), minimumSigners: 1 }
+    const { driver, clock, published } = createDriver(settings, { finalRoundAtStartup: statement().round + 1 })
+    await driver.propose(observe('3000', clock), undefined)
+    assert.deepEqual(published, [])
+  })
+
   it('co-signs a received statement, and commits the row one quiet period after the last signature', async () => {
     const { driver, clock, rows, published } = createDriver()
     const received = attest(statement({ proposer: bob.address }), bob, carol)

@@ -17,6 +17,8 @@ const GRACE_MS = 60_000
 const SHORT_ROUND_MARGIN_MS = 10_000
 /** A row that has waited this long is a problem. Waiting for a turn to write, or for a retry, takes much less time. */
 const MAX_ROW_WAIT_MS = 300_000
+/** With a short quiet period, a row can be due before a healthy signer has sent its network versions. */
+const MAX_ROW_HOLD_MS = 10_000
 
 /** A reason why a node can't do its work right now. */
 export interface ReadinessProblem extends Finding {
@@ -167,7 +169,10 @@ function listLocalProblems(options: ReadinessOptions, startedAtMs: number): read
   }
 
   const oldestWaitMs = node.writer.getOldestWaitMs() ?? 0
-  if (oldestWaitMs > MAX_ROW_WAIT_MS) {
+  const hold = node.writer.describeHold()
+  if (hold !== undefined && oldestWaitMs > MAX_ROW_HOLD_MS) {
+    problems.push({ code: 'waiting-row', reason: `prices are signed but not written, because ${hold}` })
+  } else if (oldestWaitMs > MAX_ROW_WAIT_MS) {
     const since = formatUtcTime(clock.now().wallMs - oldestWaitMs)
     const reason = `a price has been waiting to be written to the database since ${since}`
     problems.push({ code: 'waiting-row', reason })

@@ -12,6 +12,7 @@ import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
 import { INTERVAL_MS, type TestSigner, round, testSigner, testSigners } from '../../../helpers/protocol/statements.ts'
 import { until } from '../../../helpers/until.ts'
+import { NO_VERSION_CHECK } from '../../../helpers/no-guards.ts'
 
 /** The components that write the rows of a node, connected as in a node. */
 interface WritingNode {
@@ -24,6 +25,7 @@ function startWriting(t: TestContext, url: string, { address }: TestSigner): Wri
   const components = { clock: systemClock, random: Math.random, counters, logger: new RecordingLogger() }
   const table = new PostgresPriceTable(components, { url, network: 'test-network', intervalMs: INTERVAL_MS })
   const writer = new TableWriter({
+    ...NO_VERSION_CHECK,
     ...components,
     table,
     settings: { network: 'test-network', intervalMs: INTERVAL_MS },

@@ -10,6 +10,7 @@ import type { StatementId } from '../../../../src/protocol/statement.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { INTERVAL_MS, round } from '../../../helpers/protocol/statements.ts'
 import { createTestWriter, getRowIds } from '../../../helpers/core/test-writer.ts'
+import { NO_VERSION_CHECK } from '../../../helpers/no-guards.ts'
 
 const MINUTE_MS = 60_000
 
@@ -142,6 +143,7 @@ describe('a table writer', () => {
   it('continues after an error while handling an outcome', async () => {
     const { table, clock, logger, counters, fatal } = createTestWriter()
     const writer = new TableWriter({
+      ...NO_VERSION_CHECK,
       table,
       settings: { network: 'test-network', intervalMs: INTERVAL_MS },
       clock,

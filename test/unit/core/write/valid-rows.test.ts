@@ -11,6 +11,7 @@ import { ScriptedTable } from '../../../helpers/core/test-writer.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { type TestSigner, alice, bob, carol, dave, statement } from '../../../helpers/protocol/statements.ts'
 import { RecordingCounters, RecordingLogger } from '../../../helpers/recorders.ts'
+import { NO_VERSION_CHECK } from '../../../helpers/no-guards.ts'
 
 const FIRST = firstVersion([alice, bob, carol, dave].map((signer) => [signer, '']))
 const WITHOUT_DAVE = nextVersion(
@@ -45,7 +46,14 @@ function startWriter() {
       findLastFinalRound: async () => undefined,
     },
   )
-  const writer = new TableWriter({ ...components, random: () => 0, settings, table, onFatal: assert.fail })
+  const writer = new TableWriter({
+    ...NO_VERSION_CHECK,
+    ...components,
+    random: () => 0,
+    settings,
+    table,
+    onFatal: assert.fail,
+  })
   writer.start()
   return { ...components, chain, database, written, writer }
 }

@@ -5,8 +5,8 @@ import { simulateMissedChange } from '../../../../simulation/changes/change-run.
 
 async function assertNoWrongRow(change: ChangePlan['change'], ...absences: readonly Absence[]): Promise<void> {
   const plan = { seed: 1, change, absences, isStatic: false, intervalMs: 30_000, slowKeys: [], faults: [] }
-  const { violation, excusedRows } = await simulateMissedChange({ ...plan, tables: 'own' })
-  assert.deepEqual({ violation: violation?.code, excusedRows }, { violation: undefined, excusedRows: 0 })
+  const { violation } = await simulateMissedChange({ ...plan, tables: 'own' })
+  assert.equal(violation?.code, undefined)
 }
 
 describe('a simulated node that misses a change', () => {

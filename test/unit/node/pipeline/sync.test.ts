@@ -3,7 +3,6 @@ import { describe, it } from 'node:test'
 import { noopMetrics } from '../../../../src/lib/measurements.ts'
 import { createSync } from '../../../../src/node/pipeline/sync.ts'
 import { NodeDirectory } from '../../../../src/p2p/notices/node-directory.ts'
-import { SignerPeers } from '../../../../src/p2p/notices/signer-peers.ts'
 import { IncompatiblePeers } from '../../../../src/core/gossip/incompatible-peers.ts'
 import { SignatureVerifier } from '../../../../src/core/gossip/signature-verifier.ts'
 import { CONNECT_JITTER_MS } from '../../../../src/p2p/sync/peer-sync.ts'
@@ -30,7 +29,7 @@ async function startNodeWithPeer({ open, historyMs }: { readonly open: boolean; 
   const { sessions: syncer } = createSync(
     { ...components, verifier, settings: createFixedSettings(settings) },
     {
-      ...NO_VERSION_FETCH,
+      signerNodes: { ...NO_VERSION_FETCH, findPeer: () => undefined, listPeers: () => new Set(), dial() {} },
       writer: Object.assign(table, { getFirstUnwrittenRound: () => Infinity }),
       rowRules: createRowRules(createFixedSettings(settings)),
       table: { name: 'a database', history: table },
@@ -40,12 +39,11 @@ async function startNodeWithPeer({ open, historyMs }: { readonly open: boolean; 
       pool: engine.pool,
       network: {
         scores,
-        signerPeers: new SignerPeers({ clock, logger, settings: createFixedSettings(settings) }),
         getPeerSigners: () => [],
         incompatiblePeers: new IncompatiblePeers({ clock, logger, peers: () => [], scores }, settings),
         directory: new NodeDirectory({ clock }, { open }),
       },
-      peers: { peerId: 'local', dialNow() {} },
+      peers: {},
       localSigner: alice.address,
       signal: new AbortController().signal,
       inbox,

@@ -61,3 +61,9 @@ describe('the explanation of why a pair has no price in a round', () => {
     assert.match(describeFailure([createEndedStory('parked')]), /the database rejected the price/)
   })
 })
+
+it('a price that waits for the network versions is not blamed on the database', () => {
+  const writeHold = 'too few signers have sent their versions'
+  const context = { localFailure: undefined, formatSigner: String, isDatabaseDown: false, writeHold }
+  assert.ok(describeRoundFailure([createEndedStory('closed')], context).endsWith(writeHold))
+})

@@ -5,7 +5,6 @@ import { CONNECT_JITTER_MS, PeerSync } from '../../../../src/p2p/sync/peer-sync.
 import { compareWithSigners } from '../../../../src/p2p/sync/signer-comparison.ts'
 import { encodeSyncResponse } from '../../../../src/p2p/sync/sync-messages.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
-import { ALLOWED } from '../../../helpers/core/test-inbox.ts'
 import { NO_VERSION_FETCH } from '../../../helpers/no-guards.ts'
 import {
   SETTINGS,
@@ -32,7 +31,7 @@ async function write({ table }: TestSync, roundsAgo: number): Promise<void> {
 function createNode(peers: Record<string, Pick<TestSync, 'respond'>>) {
   const here = createTestSync()
   for (const [peerId, peer] of Object.entries(peers)) here.streams.connect(peerId, (bytes) => peer.respond(bytes))
-  const { clock, streams, history, logger } = here
+  const { streams, history, logger } = here
   const sessions = new PeerSync(
     {
       ...here.pending,
@@ -49,11 +48,10 @@ function createNode(peers: Record<string, Pick<TestSync, 'respond'>>) {
   )
   const dialed: string[] = []
   const components = {
-    clock,
     streams,
     sessions,
     settings: createFixedSettings(SETTINGS),
-    findPeer: (signer: string) => SIGNER_PEERS[ALLOWED.findIndex(({ address }) => address === signer)],
+    listPeers: () => new Set(SIGNER_PEERS),
     dial: (peerId: string) => dialed.push(peerId),
   }
   return { here, sessions, dialed, compare: () => advanceUntilSettled(compareWithSigners(components, 2), here) }

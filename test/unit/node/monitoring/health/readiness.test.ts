@@ -30,6 +30,7 @@ function createReadyNode(intervalMs = INTERVAL_MS, source = 'coinbase') {
     source: undefined as string | undefined,
     sharedKey: undefined as string | undefined,
     oldestMs: undefined as number | undefined,
+    hold: undefined as string | undefined,
     hasWriterStarted: true,
     hasReachedDatabase: true,
     hasProbeSucceeded: true,
@@ -52,6 +53,7 @@ function createReadyNode(intervalMs = INTERVAL_MS, source = 'coinbase') {
       getOldestWaitMs: () => found.oldestMs,
       getOutageMs: () => undefined,
       getProblem: () => found.table,
+      describeHold: () => found.hold,
       get hasStarted() {
         return found.hasWriterStarted
       },
@@ -209,6 +211,15 @@ describe('the readiness check', () => {
     const { code, reason } = findProblems().at(-1) ?? assert.fail()
     assert.equal(code, 'waiting-row')
     assert.ok(reason.endsWith(` ${formatTimeAgo(clock, 301_000)}`), reason)
+
+    found.hold = 'too few signers have sent their versions'
+    const isHoldReportedAfter = (oldestMs: number): boolean => {
+      found.oldestMs = oldestMs
+      return findProblems().some(
+        (problem) => problem.code === 'waiting-row' && problem.reason.endsWith(`${found.hold}`),
+      )
+    }
+    assert.deepEqual([10_000, 10_001, 301_000].map(isHoldReportedAfter), [false, true, true])
   })
 })
 
