@@ -110,7 +110,7 @@ it(
       await waitForRows(containers, rowCount)
 
       const preload = `NODE_OPTIONS=--import=data:text/javascript,${encodeURIComponent(REPORT_16_CORES)}`
-      const report = await containers.exec('node', ['env', preload, 'gossip-price', 'verify'])
+      const report = await containers.exec('node', ['env', preload, 'gossip-price', 'verify', '--signers=anyone'])
       assert.ok(report.includes(rowCount.toLocaleString('en')), report)
       // The kernel could have killed the node instead of the command.
       await waitForRows(containers, rowCount)

@@ -123,6 +123,27 @@ describe('gossip-price verify without trust flags', () => {
     assert.equal((await verify()).exitCode, 2)
   })
 
+  it('proves a day whose signers have all been replaced since', async (t) => {
+    const { id, statement } = priceRow().attestation
+    const rules = { network: NETWORK, intervalMs: INTERVAL_MS }
+    const day = getDayOfRound(statement.round, rules)
+    const [from, before] = [getFirstRoundOfDay(day, rules), getFirstRoundOfDay(day + 1, rules)]
+    const members = [
+      ...STATIC_NETWORK.members.map((member) => ({ ...member, toRound: round(before + 200) })),
+      ...STRANGERS.map(({ address }) => ({
+        signer: address,
+        name: '',
+        fromRound: round(before + 201),
+        toRound: round(0),
+      })),
+    ]
+    const { table, verify } = await startLocalNode(t, new TestControl({ ...STATIC_NETWORK, members }))
+    const rounds = [{ pair: statement.pair, round: statement.round, ids: [id] }]
+    await table.days.saveDay(signDay(day, rounds, { signers: [alice, bob, carol] }), { from, before })
+    const { exitCode, stdout } = await verify()
+    assert.equal(exitCode, 0, stdout)
+  })
+
   it("follows the network's signed versions, and reports when they are missing from the database", async (t) => {
     const { id, version } = TEST_CHAIN[0] as SignedVersion
     const newest = { id, number: version.number, firstRound: version.firstRound }
