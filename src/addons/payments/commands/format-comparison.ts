@@ -1,5 +1,6 @@
 import { formatCount } from '../../../lib/text.ts'
-import type { ComparedRow, SheetComparison } from '../proof/compare-sheets.ts'
+import type { SheetComparison } from '../proof/compare-sheets.ts'
+import type { ComparedRow } from '../proof/compared-row.ts'
 import type { ListedPayment } from '../proof/listed-payments.ts'
 
 /** More rows would push the verdict, which comes first, off the screen. */
@@ -11,15 +12,21 @@ const PRINT_ORDER: readonly ListedPayment['status'][] = ['unproven', 'provisiona
 export function formatSheetComparison(comparison: SheetComparison | undefined): readonly string[] {
   if (comparison === undefined) return []
   const { sentence, rows, isRight, scope = [] } = comparison
-  const relevantRows = isRight ? listUnprovenFirst(rows) : rows.filter(({ state }) => state !== 'right')
+  const relevantRows = isRight ? listUnprovenFirst(rows) : listProblems(rows)
 
   const lines = [sentence, ...relevantRows.slice(0, MAX_PRINTED_ROWS).map(formatRow)]
   const omittedCount = relevantRows.length - MAX_PRINTED_ROWS
   if (omittedCount > 0) {
-    const omittedRows = formatCount(omittedCount, isRight ? 'more row' : 'more wrong row')
+    const omittedRows = formatCount(omittedCount, isRight ? 'more row' : 'more problem')
     lines.push(`  and ${omittedRows}: --json and the /check page list them all`)
   }
   return isRight ? [...lines, ...scope] : lines
+}
+
+/** What makes a table invalid comes before what is only doubtful. */
+function listProblems(rows: readonly ComparedRow[]): readonly ComparedRow[] {
+  const problems = rows.filter(({ state }) => state !== 'right')
+  return problems.toSorted((a, b) => Number(a.state === 'unconfirmed') - Number(b.state === 'unconfirmed'))
 }
 
 /** The table's author chooses the order of its rows, and could otherwise hide an unproven value behind proven ones. */

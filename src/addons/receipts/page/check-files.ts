@@ -37,8 +37,9 @@ export function isCheckedProof(file: CheckedFile): file is CheckedProof {
   return 'result' in file
 }
 
-function isUncheckedFile(file: CheckedFile): file is UncheckedFile {
-  return !isCheckedProof(file)
+/** Returns the content of the files that may be tables of payments. */
+export function listPossibleSheets(files: readonly CheckedFile[]): readonly NamedBytes[] {
+  return files.flatMap((file) => (isCheckedProof(file) ? [] : (file.content ?? [])))
 }
 
 const MAX_PROOF_FILE_BYTES = MAX_PROOF_FILE_MB * 2 ** 20
@@ -85,7 +86,7 @@ export class CheckSession {
   /** Attaches each sheet of payments to its proof, and marks the proofs whose signed records conflict with each other. */
   async crossCheck(files: readonly CheckedFile[]): Promise<readonly CheckedFile[]> {
     const proofs = files.filter(isCheckedProof)
-    const possibleSheets = files.filter(isUncheckedFile).flatMap(({ content }) => content ?? [])
+    const possibleSheets = listPossibleSheets(files)
     const paymentLists = proofs.flatMap((proof) => getPaymentsList(proof) ?? [])
     const { comparisons, unmatched } = await matchSheets(possibleSheets, paymentLists)
 

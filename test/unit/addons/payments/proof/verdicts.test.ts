@@ -1,0 +1,186 @@
+import assert from 'node:assert/strict'
+import { type TestContext, describe, it } from 'node:test'
+import { type CellValue, readXlsx, writeXlsx } from 'hucre/xlsx'
+import type { NamedBytes } from '../../../../../src/addons/payments/files/open-spreadsheet.ts'
+import type { Answers } from '../../../../../src/addons/payments/mapping/questions.ts'
+import { compareSheets } from '../../../../../src/addons/payments/proof/compare-sheets.ts'
+import { dropReplacedSheets, matchSheets } from '../../../../../src/addons/payments/proof/match-sheets.ts'
+import { openPayments, valueFiles } from '../../../../../src/addons/payments/value-files.ts'
+import type { PriceOptions } from '../../../../../src/client/client.d.ts'
+import type { PriceList } from '../../../../../src/protocol/proofs/price-list.ts'
+import { verifyMomentsProof } from '../../../../../src/protocol/proofs/verify-moments.ts'
+import { SHEET_PATH, packParts, unpackParts } from '../../../../helpers/addons/payments/workbooks.ts'
+import { simulateNodes } from '../../../../helpers/client/simulated-nodes.ts'
+import { createArchiveFiles, createSampleDays } from '../../../../helpers/db/verify/sample-archive.ts'
+import { alice, bob, carol } from '../../../../helpers/protocol/statements.ts'
+
+/** 2025-03-31. */
+const FIRST_DAY = 20_178
+const NOW = (FIRST_DAY + 5) * 86_400_000
+const archive = createArchiveFiles(createSampleDays({ first: FIRST_DAY, count: 5 }))
+const signers = [alice, bob, carol].map(({ address }) => address)
+const client = { nodes: ['http://node'], signers, network: 'test-network' } as PriceOptions
+
+type Content = string | Uint8Array
+
+function toFiles(contents: readonly Content[]): readonly NamedBytes[] {
+  return contents.map((content, index) => ({ name: `table ${index + 1}`, bytes: Buffer.from(content) }))
+}
+
+async function value(t: TestContext, contents: readonly Content[], answers: Answers = {}, rates?: NamedBytes) {
+  const run = simulateNodes(t, { node: { files: archive } }, NOW)
+  const request = { answers: { ...answers, currency: rates && 'EUR' }, rates, client, pairs: [], nowMs: NOW }
+  const { valued, contents: tables } = await run(valueFiles(await openPayments(toFiles(contents), request), request))
+  t.mock.reset()
+  t.mock.timers.reset()
+  const [bytes = assert.fail()] = tables
+  const list = verifyMomentsProof(JSON.parse(JSON.stringify(valued.proof)))
+  return { tables, bytes, text: Buffer.from(bytes).toString(), list, valued }
+}
+
+async function getVerdict(content: Content, list: PriceList) {
+  const { isRight, doubt } = await compareSheets(toFiles([content]), list)
+  if (isRight) return 'matches'
+  return doubt === undefined ? 'invalid' : 'not proven'
+}
+
+const TABLE = `Payments of Acme,2025
+Date (UTC),Name,ETH,Status
+01/04/2025 10:05:12,Ada,1.2,paid
+02/04/2025 10:05:30,Ben,103.7,paid
+03/04/2025 10:05:00,Cleo,7,failed
+Checked by Dora
+`
+const RATES = { name: 'Kurse März.csv', bytes: Buffer.from('Date,USD\n2025-04-02,1.125\n2025-04-01,1.125\n') }
+
+function addColumn(text: string, header: string, cell: string): string {
+  return text.replace('Rate source', `$&,${header}`).replaceAll('.csv', `$&,${cell}`)
+}
+
+describe('the verdict on an edited table', () => {
+  it('is only a match if the table still means the same', async (t) => {
+    const { text, list, valued } = await value(t, [TABLE], { dates: 'day-first' }, RATES)
+    const { value: secondValue } = valued.payments[1] ?? assert.fail()
+    const { total, converted } = valued
+    const edits = {
+      matches: {
+        nothing: text,
+        'a name': text.replace('Ada', ''),
+        'a new column of remarks': addColumn(text, 'Audit', 'seen'),
+        'a more precise amount': text.replace(',1.2,', ',1.20,'),
+        'correct totals': `${text},Total,104.9,,,,${total},,,${converted?.total}`,
+        'an unambiguous date': text.replace('01/04/2025', '2025-04-01'),
+      },
+      'not proven': {
+        'a value with a thousands separator': text.replace(secondValue, `"${secondValue.replace('.', ',')}0"`),
+        'an amount with a thousands separator': text.replace(',1.2,', ',"1,200",'),
+        'a rate with a thousands separator': text.replace(',1.125,', ',"1,125",'),
+        'a unit': text.replace(',1.2,', ',1.2 BTC,'),
+        'a time zone': text.replace('10:05:12', '10:05:12 EST'),
+        'seconds set to zero': text.replace('10:05:12', '10:05:00'),
+        'the currency in the headers': text.replaceAll('USD', 'GBP'),
+        'the asset in the header': text.replace(',ETH,', ',BTC,'),
+        'the header of the codes': text.replace('Proof code', 'Prüfcode'),
+        'another header': text.replace(',Name,', ',Refunded to,'),
+        'day and month in every row': text.replace(/^(\d\d)\/(\d\d)/gm, '$2/$1'),
+        'a new column of numbers': addColumn(text, 'Final value', '999'),
+        'a new column without a header': addColumn(text, '', '999'),
+        'a new column of currencies': addColumn(text, 'Currency', 'GBP'),
+        'a title': text.replace('Payments', 'Refunds'),
+        'a number in the title': text.replace('Acme,2025', 'Acme,2024'),
+        'a new title': `Values in thousands\n${text}`,
+        'a new footnote': `${text}Values in thousands`,
+        'a false total in a column of names': `${text},Total 999,,,,,${total}`,
+        'a false total amount next to the right value': `${text},Total,999,,,,${total}`,
+        'a price in a row without one': text.replace('failed,,', 'failed,,999'),
+      },
+      invalid: {
+        'an amount': text.replace(',1.2,', ',12,'),
+        'a day': text.replace('01/04/2025', '05/04/2025'),
+        'a false total': `${text},Total,,,,,999`,
+        'a false converted total': `${text},Total,,,,,${total},,,999`,
+        'a converted value in a row without one': text.replace('says failed",', '$&999'),
+        'a payment above the header': `01/04/2025 10:00,Eve,5,paid,,,999\n${text}`,
+      },
+    }
+    for (const [verdict, tables] of Object.entries(edits)) {
+      for (const [edit, table] of Object.entries(tables)) assert.equal(await getVerdict(table, list), verdict, edit)
+    }
+  })
+
+  it('is not proven if the sheets or rows of a workbook were rearranged', async (t) => {
+    const createRows = (amount: number): CellValue[][] => [
+      ['Time', 'ETH'],
+      ['2025-04-01T10:05Z', amount],
+    ]
+    const original = [
+      { name: 'Shop', rows: createRows(1) },
+      { name: 'Club', rows: createRows(2) },
+      { name: 'Summary', rows: [['Total', 3]] },
+    ]
+    const { bytes, list } = await value(t, [await writeXlsx({ sheets: original })], { sent: 'none' })
+    const sheets = (await readXlsx(bytes)).sheets.map(({ name, rows }) => ({ name, rows }))
+    const [shop = assert.fail(), club = assert.fail()] = sheets
+    assert.equal(await getVerdict(bytes, list), 'matches')
+    assert.equal(await getVerdict(await writeXlsx({ sheets }), list), 'matches')
+
+    const parts = await unpackParts(bytes)
+    const hiddenRow = parts[SHEET_PATH]?.replace('<row r="2"', '$& hidden="1"') ?? ''
+    const struckOut = new Map([['1,0', { value: shop.rows[1]?.[0] ?? null, style: { font: { strikethrough: true } } }]])
+    const edits = {
+      'swapped names': writeXlsx({
+        sheets: [
+          { ...shop, name: 'Club' },
+          { ...club, name: 'Shop' },
+        ],
+      }),
+      'a moved payment': writeXlsx({ sheets: [{ ...shop, rows: [...shop.rows, ...club.rows.slice(1)] }] }),
+      'a new sheet': writeXlsx({ sheets: [...sheets, { name: 'Final', rows: createRows(9) }] }),
+      'a hidden sheet': writeXlsx({ sheets: [shop, { ...club, hidden: true }] }),
+      'a struck-out time': writeXlsx({ sheets: [{ ...shop, cells: struckOut }, club] }),
+      'a hidden row': packParts({ ...parts, [SHEET_PATH]: hiddenRow }),
+    }
+    for (const [edit, table] of Object.entries(edits))
+      assert.equal(await getVerdict(await table, list), 'not proven', edit)
+  })
+
+  it('blames the proof if its list of payments is damaged', async (t) => {
+    const { text, list } = await value(t, [TABLE], { dates: 'day-first' })
+    for (const damage of [{ payments: list.payments?.slice(4) }, { payments: undefined }, { ledger: 'AAAA' }]) {
+      const damaged = { ...list, ...damage }
+      const { comparisons, unmatched } = await matchSheets(toFiles([text]), [damaged])
+      assert.match(comparisons.get(damaged)?.doubt ?? '', /proof/)
+      assert.deepEqual(unmatched, [])
+    }
+  })
+})
+
+describe('an untouched table', () => {
+  it('matches in the encoding that its proof names', async (t) => {
+    const table =
+      'Date (UTC);Client;Montant ETH;Remarque\n2025-04-01 11:05;Hélène Frédéric;1;\n2025-04-02 13:05;Luc;4;annulé\n'
+    const { bytes, list } = await value(t, [Buffer.from(table, 'latin1')], { encoding: 'windows-1252' }, RATES)
+    assert.equal(await getVerdict(bytes, list), 'matches')
+    assert.equal(await getVerdict(Buffer.from(bytes).toString('latin1'), list), 'matches')
+  })
+
+  it('shows a corrected amount or time, and so does its verdict', async (t) => {
+    const { text, list } = await value(t, [TABLE], { dates: 'day-first', row: ['3=1.125', '4=2025-04-02 12:00'] })
+    assert.match(text, /,Correction\n.*,amount set to 1\.125\n.*,time set to 2025-04-02 12:00\n/)
+    const { isRight, sentence } = await compareSheets(toFiles([text]), list)
+    assert.deepEqual([isRight, /row 3 .*1\.125.* row 4 /.test(sentence)], [true, true])
+    assert.equal(await getVerdict(text.replace('amount set to 1.125', ''), list), 'invalid')
+  })
+
+  it('is matched with its proof even if it has no valued row', async (t) => {
+    const createTable = (asset: string) => `Time,Amount,Asset\n2025-04-01T10:05Z,2,${asset}\n`
+    const first = await value(t, [createTable('ETH')])
+    const second = await value(t, [createTable('ETH'), `Tokens\n${createTable('USDC')}`])
+    const tables = toFiles([...first.tables, ...second.tables])
+    const { comparisons, unmatched } = await matchSheets(tables, [first.list, second.list])
+    assert.deepEqual([Array.from(comparisons.values(), ({ isRight }) => isRight), unmatched], [[true, true], []])
+
+    const copy = { name: 'a copy', bytes: second.bytes }
+    assert.deepEqual(await dropReplacedSheets(tables, [copy]), tables.toSpliced(1, 1))
+  })
+})
