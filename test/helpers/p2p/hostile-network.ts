@@ -64,6 +64,7 @@ export async function openHostileNetwork(
     GP_PAIRS: `ETH-USD,${UNPRICED_PAIR}`,
     GP_NETWORK: 'test-network',
     GP_QUIETPERIOD: '1',
+    GP_MINIMUMSIGNERCOUNT: '3',
     GP_FETCHPRICEINTERVAL: `${intervalMs / 1_000}`,
     GP_SIGNERS: [...honest.map(({ signer }) => signer), ...insiders.map(({ address }) => address)].join(','),
   }
