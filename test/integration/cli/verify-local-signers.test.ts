@@ -97,8 +97,9 @@ describe('gossip-price verify without trust flags', () => {
 
   it('proves the rows from before a raised quorum, but no later row with that few signatures', async (t) => {
     const raised = { ...STATIC_NETWORK, current: STATIC_NETWORK.current && { ...STATIC_NETWORK.current, minimum: 4 } }
-    const getRowQuorum: RowQuorumLookup = ({ observedAt }) => (observedAt > OBSERVED_AT ? 4 : 3)
-    const { table, verify } = await startLocalNode(t, new TestControl(raised), getRowQuorum)
+    const { table, verify } = await startLocalNode(t, new TestControl(raised), (row) =>
+      row.observedAt > OBSERVED_AT ? 4 : 3,
+    )
     assert.equal((await verify()).exitCode, 0)
 
     await table.write([priceRow({ observedAt: OBSERVED_AT + INTERVAL_MS })])
