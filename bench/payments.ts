@@ -117,6 +117,7 @@ function runValueCommand(version: Version, files: readonly string[], nodeUrl: st
     `--url=${nodeUrl}`,
     `--network=${statement().network}`,
     `--signers=${signers.join()}`,
+    ...(files.length > 1 ? ['--sent=none'] : []),
     ...files,
   ])
 }

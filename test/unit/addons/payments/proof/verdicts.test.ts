@@ -53,6 +53,17 @@ Checked by Dora
 `
 const RATES = { name: 'Kurse März.csv', bytes: Buffer.from('Date,USD\n2025-04-02,1.125\n2025-04-01,1.125\n') }
 
+function createRows(amount: number): CellValue[][] {
+  return [
+    ['Time', 'ETH'],
+    ['2025-04-01T10:05Z', amount],
+  ]
+}
+
+function createTable(asset: string): string {
+  return `Time,Amount,Asset\n2025-04-01T10:05Z,2,${asset}\n`
+}
+
 function addColumn(text: string, header: string, cell: string): string {
   return text.replace('Rate source', `$&,${header}`).replaceAll('.csv', `$&,${cell}`)
 }
@@ -109,10 +120,6 @@ describe('the verdict on an edited table', () => {
   })
 
   it('is not proven if the sheets or rows of a workbook were rearranged', async (t) => {
-    const createRows = (amount: number): CellValue[][] => [
-      ['Time', 'ETH'],
-      ['2025-04-01T10:05Z', amount],
-    ]
     const original = [
       { name: 'Shop', rows: createRows(1) },
       { name: 'Club', rows: createRows(2) },
@@ -173,7 +180,6 @@ describe('an untouched table', () => {
   })
 
   it('is matched with its proof even if it has no valued row', async (t) => {
-    const createTable = (asset: string) => `Time,Amount,Asset\n2025-04-01T10:05Z,2,${asset}\n`
     const first = await value(t, [createTable('ETH')])
     const second = await value(t, [createTable('ETH'), `Tokens\n${createTable('USDC')}`])
     const tables = toFiles([...first.tables, ...second.tables])
