@@ -22,13 +22,13 @@ describe('six signers with a quorum of three', () => {
   })
 })
 
-describe('a sole signer adds no row to a final round', () => {
-  function createSoleSigner() {
-    const network = new CursorNetwork({ nodes: 1, quorum: 1, settings: ONE_PAIR })
-    const machine = network.getMachine(0)
-    return { network, machine }
-  }
+function createSoleSigner() {
+  const network = new CursorNetwork({ nodes: 1, quorum: 1, settings: ONE_PAIR })
+  const machine = network.getMachine(0)
+  return { network, machine }
+}
 
+describe('a sole signer adds no row to a final round', () => {
   it('if it is frozen while it signs', async () => {
     const { network, machine } = createSoleSigner()
     machine.remoteKeyLatencyMs = 3_000

@@ -5,6 +5,11 @@ import { isSimulationRequested, planProcesses, listUnusedVariables } from '../..
 import { toStatusSettings } from '../../../../src/protocol/network.ts'
 import { testSigners } from '../../../helpers/protocol/statements.ts'
 
+function planQuorum(nodes: number, env = {}) {
+  const plan = { options: { nodes, dataDir: 'data' }, env, simulatedUrl: undefined, databaseUrl: '', signers: [] }
+  return [...new Set(planProcesses({ ...plan, firstPort: 8000 }).map((node) => node.env['GP_MINIMUMSIGNERCOUNT']))]
+}
+
 describe('the processes of a cluster', () => {
   it('all have the same network settings, including the bootstrap node', () => {
     const processes = planProcesses({
@@ -25,10 +30,6 @@ describe('the processes of a cluster', () => {
   })
 
   it('get a safe quorum from six signers on, unless the user has set one', () => {
-    function planQuorum(nodes: number, env = {}) {
-      const plan = { options: { nodes, dataDir: 'data' }, env, simulatedUrl: undefined, databaseUrl: '', signers: [] }
-      return [...new Set(planProcesses({ ...plan, firstPort: 8000 }).map((node) => node.env['GP_MINIMUMSIGNERCOUNT']))]
-    }
     assert.deepEqual([planQuorum(5), planQuorum(6), planQuorum(7)], [[undefined], ['4'], ['5']])
     assert.deepEqual(planQuorum(6, { GP_MINIMUMSIGNERCOUNT: '5' }), ['5'])
   })

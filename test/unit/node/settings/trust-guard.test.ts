@@ -18,25 +18,25 @@ function pasteRefusal(guard: () => void) {
   }
 }
 
-describe('a node without a list of signers', () => {
-  const check = (env: Record<string, string>, hasPrices = false) =>
-    pasteRefusal(() => requireSigners(requireConfig(env), { localSigner: alice.address, hasPrices }))
+const checkSigners = (env: Record<string, string>, hasPrices = false) =>
+  pasteRefusal(() => requireSigners(requireConfig(env), { localSigner: alice.address, hasPrices }))
 
+describe('a node without a list of signers', () => {
   it('prints the variables with which it signs alone', () => {
-    const { settings } = requireConfig(check({}) ?? assert.fail())
+    const { settings } = requireConfig(checkSigners({}) ?? assert.fail())
     assert.equal(settings.minimumSigners, 1)
     assert.deepEqual(settings.signers.entries, [{ address: alice.address, fromRound: undefined, toRound: undefined }])
-    assert.deepEqual(check({ GP_SIGNERS: ' ' }), check({}))
+    assert.deepEqual(checkSigners({ GP_SIGNERS: ' ' }), checkSigners({}))
   })
 
   it('is never told to sign alone if it has a peer or prices', () => {
-    assert.deepEqual(check({ GP_BOOTSTRAPADDR: '/ip4/127.0.0.1/tcp/9' }), {})
-    assert.deepEqual(check({}, true), {})
+    assert.deepEqual(checkSigners({ GP_BOOTSTRAPADDR: '/ip4/127.0.0.1/tcp/9' }), {})
+    assert.deepEqual(checkSigners({}, true), {})
   })
 
   it('runs an open network on request', () => {
     for (const GP_SIGNERS of ['anyone', 'Anyone']) {
-      assert.equal(check({ GP_SIGNERS }), undefined)
+      assert.equal(checkSigners({ GP_SIGNERS }), undefined)
       assert.ok(requireConfig({ GP_SIGNERS }).settings.signers.open)
     }
     assert.throws(() => requireConfig({ GP_SIGNERS: `anyone,${alice.address}` }), { code: 'bad-configuration' })
