@@ -160,7 +160,7 @@ function describeSignerDifference(local: StatusSettings, remote: StatusSettings)
 }
 
 function describeSignerCount({ signerCount }: StatusSettings): string {
-  if (signerCount === 0) return 'is empty (anyone may sign)'
+  if (signerCount === 0) return 'allows anyone'
   return `lists ${formatCount(signerCount, 'signer')}`
 }
 

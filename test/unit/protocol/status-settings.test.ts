@@ -102,7 +102,7 @@ const phrases: Readonly<Record<string, readonly [remote: Partial<StatusSettings>
   signers: [{ signersHash: `0x${'11'.repeat(32)}` }, 'GP_SIGNERS lists different signers there'],
   'open network': [
     { signerCount: 0, signersHash: OPEN_SIGNERS_HASH },
-    'GP_SIGNERS is empty (anyone may sign) there, lists 4 signers here',
+    'GP_SIGNERS allows anyone there, lists 4 signers here',
   ],
 }
 
@@ -118,7 +118,7 @@ describe('differences', () => {
     const open = createAgreedSettings({ signerCount: 0, signersHash: OPEN_SIGNERS_HASH })
     assert.match(
       describeSettingDifferences(open, createAgreedSettings()).join('\n'),
-      /^GP_SIGNERS .* 4 signers there, .* empty .* here$/,
+      /^GP_SIGNERS .* 4 signers there, .*anyone here$/,
     )
   })
 
