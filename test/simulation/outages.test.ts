@@ -76,12 +76,13 @@ for (const [quorum, nodes] of [
   [3, 4],
   [3, 5],
 ] as const) {
-  it(`signers that return after a round is final add no row to it, with a quorum of ${quorum} of ${nodes}`, async () => {
+  it(`signers that return add no row to a final round, with a quorum of ${quorum} of ${nodes}`, async () => {
     const network = await startNetwork({ nodes, quorum, tables: 'shared' })
     const isAway = (index: number) => index >= quorum
     for (const { index, database } of network.machines) if (isAway(index)) database.cutOffWriters.add(index)
     await runOutage(network, (from, to) => isAway(from) || isAway(to), [-100, 300])
-    assert.equal(network.getCursor({ node: 0 }), 2)
+    // The round waits if the absent signers could have a quorum of their own.
+    assert.equal(network.getCursor({ node: 0 }), nodes - quorum >= quorum ? 1 : 2)
 
     // They reach each other first.
     network.getMachine(0).database.cutOffWriters.clear()
