@@ -101,7 +101,7 @@ async function runHere(args: readonly string[], { stdin = '', ...options }: CliO
   process.exitCode = undefined
   try {
     await run([process.execPath, MAIN, ...args]).catch((error: unknown) => {
-      // Once any test of this process has used a proxy, every command ends by calling `process.exit`.
+      // A command may end by calling `process.exit`.
       if (exit === undefined) throw error
     })
     return { ...output, exitCode: exit?.code ?? exitCodeNow() }
