@@ -4,6 +4,7 @@ import { getErrorMessage } from '../src/lib/errors.ts'
 import { measureBacklog } from './backlog.ts'
 import { measureBackup } from './backup.ts'
 import { measureCatchUp } from './catch-up.ts'
+import { measureCommands } from './commands.ts'
 import { measureDuplicateFlood } from './duplicate-flood.ts'
 import { measureFinality } from './finality.ts'
 import { measureFlood } from './flood.ts'
@@ -152,6 +153,10 @@ const SECTIONS: Readonly<Record<string, Section>> = {
     measure: measureSignatures,
   },
   verify: { description: 'throughput of "gossip-price verify"', measure: measureVerify },
+  commands: {
+    description: 'CPU time of each command that reads, verifies or exports prices, with 5 and with 50 days',
+    measure: measureCommands,
+  },
   backup: { description: 'peak memory of "backup" and "restore" with a database of 500 MB', measure: measureBackup },
   'catch-up': { description: 'how fast a new node copies the history from its peers', measure: measureCatchUp },
   'rows-200k': {

@@ -6,21 +6,17 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
-import { PostgresPriceTable } from '../src/db/write/price-table.ts'
-import { splitIntoChunks } from '../src/lib/lists.ts'
-import { noopMetrics } from '../src/lib/measurements.ts'
 import { DAY_MS } from '../src/lib/time.ts'
 import { DAY_INDEX_PATH } from '../src/protocol/days/day-files.ts'
-import { getFirstRoundOfDay } from '../src/protocol/days/day-record.ts'
 import { INTERVAL_MS } from '../test/helpers/protocol/statements.ts'
-import { SETTINGS, PAIR, SIGNERS, type SampleDays, attest, createRecentDays, serveSignedDays } from './days-server.ts'
+import { SETTINGS, PAIR, SIGNERS, type SampleDays, createRecentDays, serveSignedDays } from './days-server.ts'
 import { HOST, NodeProcess, type Version } from './node-process.ts'
 import type { Measurement } from './report.ts'
-import { type Workbench, logger } from './workbench.ts'
+import { insertSample } from './signed-rows.ts'
+import type { Workbench } from './workbench.ts'
 
 /** The real node gets only a few days, because each of its rows needs real signatures. */
 const NODE_DAYS = 3
-const ROWS_PER_BATCH = 2_000
 /** A pass requests each of the node's days once. The warm-up passes let V8 compile the code. */
 const WARM_UP_PASSES = 100
 const MEASURED_PASSES = 200
@@ -169,22 +165,6 @@ async function startNodeWithDays(workbench: Workbench, version: Version, sample:
   })
   await node.started
   return { node, url: `http://${HOST}:${httpPort}` }
-}
-
-async function insertSample(url: string, { days, statements }: SampleDays): Promise<void> {
-  const table = new PostgresPriceTable({ logger, counters: noopMetrics.counters }, { url, ...SETTINGS })
-  const rows = Array.from(statements.values(), (statement) => ({
-    attestation: attest(statement, ...SIGNERS),
-    lastSignedAtMs: statement.observedAt + 100,
-  }))
-  for (const batch of splitIntoChunks(rows, ROWS_PER_BATCH)) await table.write(batch)
-
-  for (const signedDay of days) {
-    const from = getFirstRoundOfDay(signedDay.record.day, SETTINGS)
-    const before = getFirstRoundOfDay(signedDay.record.day + 1, SETTINGS)
-    await table.days.saveDay(signedDay, { from, before })
-  }
-  await table.close()
 }
 
 /** @returns the CPU time that each node needs to serve one signed day, in milliseconds */

@@ -8,6 +8,7 @@ import {
   isByProposer,
   validateEquivocation,
 } from '../../../core/consensus/equivocation.ts'
+import { getSecp256k1 } from '../../../core/keys/load-secp256k1.ts'
 import { getEvidenceDirectory, listEvidenceFiles, parseEvidence, readEvidenceFile } from '../../../db/disk/evidence.ts'
 import { TextFileError } from '../../../lib/decode-text.ts'
 import { InvalidDataError } from '../../../lib/errors.ts'
@@ -15,7 +16,6 @@ import { toFullPath } from '../../../lib/full-path.ts'
 import { type Result, isErr } from '../../../lib/result.ts'
 import { EXIT_CODES } from '../../../node/runtime/stop-signals.ts'
 import { toChecksumAddress } from '../../../protocol/address.ts'
-import { nobleSecp256k1 } from '../../../protocol/noble-secp256k1.ts'
 import { formatPrice } from '../../../protocol/price.ts'
 import { findDataDirectory } from '../../connect/local-nodes.ts'
 import { CommandError } from '../../errors.ts'
@@ -132,7 +132,7 @@ async function checkEvidence(files: readonly string[], flags: EvidenceFlags): Pr
       continue
     }
 
-    const invalid = validateEquivocation(nobleSecp256k1, claim)
+    const invalid = validateEquivocation(getSecp256k1().curve, claim)
     if (invalid !== undefined) printInvalid(file, ERROR_MESSAGES[invalid.error], toClaimJson(claim))
     else printResult(flags, { file, true: true, ...toClaimJson(claim) }, [`${file}: true: ${describeClaim(claim)}`])
   }

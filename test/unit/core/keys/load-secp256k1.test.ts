@@ -15,6 +15,7 @@ import {
 } from '../../../../src/core/keys/load-secp256k1.ts'
 import { fromHex } from '../../../../src/protocol/hex.ts'
 import { nobleSecp256k1 } from '../../../../src/protocol/noble-secp256k1.ts'
+import { verificationCurve } from '../../../../src/protocol/recover-address.ts'
 import { toBytes32, joinSignature } from '../../../helpers/core/keys/secp256k1-numbers.ts'
 
 /** Whether the package contains a binary for this platform. */
@@ -185,5 +186,15 @@ describe('adaptLibsecp256k1', () => {
     curve.sign(new Uint8Array(32).fill(0xff), key)
     curve.sign(digest, key)
     assert.deepEqual(seen, [fromHex('0x000000000000000000000000000000014551231950b75fc4402da1732fc9bebe'), digest])
+  })
+})
+
+describe('verificationCurve', () => {
+  it('uses the loaded implementation', (t) => {
+    const { curve } = getSecp256k1()
+    const [digest, privateKey] = [toBytes32(20_270_105n), toBytes32(7n)]
+    const recover = t.mock.method(curve, 'recover')
+    assert.equal(verificationCurve.recover(digest, curve.sign(digest, privateKey)), curve.getAddress(privateKey))
+    assert.equal(recover.mock.callCount(), 1)
   })
 })
