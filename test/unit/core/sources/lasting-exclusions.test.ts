@@ -42,11 +42,30 @@ describe('one of three exchanges', () => {
       assert.match(warning, /kraken .*ETH-USD and BTC-USD/)
       assert.deepEqual(others, [])
 
-      kraken.next(returnPrices())
+      kraken.always = returnPrices()
+      assert.equal((await runRounds(2)).length, 1)
       assert.deepEqual(await runRounds(1), [])
+      kraken.always = step
       assert.deepEqual(await runRounds(6), [])
     })
   }
+
+  it('causes a steady warning if it fails in six rounds out of seven', async () => {
+    const { kraken, runRounds } = createSources()
+    for (let round = 0; round < 50; round++) {
+      kraken.always = round % 7 === 6 ? returnPrices() : failWith()
+      const warnings = await runRounds(1)
+      if (round >= 14) assert.equal(warnings.length, 1, `round ${round}`)
+    }
+  })
+
+  it('causes no warning if it fails in one round out of ten', async () => {
+    const { kraken, runRounds } = createSources()
+    for (let round = 0; round < 100; round++) {
+      kraken.always = round % 10 === 0 ? failWith() : returnPrices()
+      assert.deepEqual(await runRounds(1), [])
+    }
+  })
 
   it('causes no warning for a pair that it has never listed', async () => {
     const { kraken, runRounds } = createSources(['ETH-USD', 'ETH-BRL'])
