@@ -29,6 +29,28 @@ describe('the parser of GP_SOURCEFILE', () => {
     assert.equal(file.exchanges.get('kraken')?.symbols?.get('BTC'), 'XBT')
   })
 
+  it('removes the quotes that docker run --env-file leaves around a key', () => {
+    for (const KEY of ["'abc123456789'", '"abc123456789"', ' "abc123456789" # vendor']) {
+      const file = parseSourceFile(LINES.with(4, "    headers: { key: 'Bearer ${KEY}' }").join('\n'), { KEY })
+      assert.ok(!isErr(file))
+      const { url, headers } = file.exchanges.get('vendor') ?? assert.fail()
+      assert.deepEqual([url, headers], ['https://example.com/{BASE}?key=abc123456789', { key: 'Bearer abc123456789' }])
+    }
+  })
+
+  for (const merged of ['*vendor', '[*vendor]']) {
+    it(`copies the fields of another source with <<: ${merged}`, () => {
+      const copy = ['  copy:', `    <<: ${merged}`, '    pricePath: last']
+      const lines = LINES.with(1, '  vendor: &vendor')
+        .with(7, '    - copy')
+        .toSpliced(5, 0, ...copy)
+      const file = parseSourceFile(lines.join('\n'), ENV)
+      assert.ok(!isErr(file))
+      const { url, pricePath } = file.exchanges.get('copy') ?? assert.fail()
+      assert.deepEqual([url, pricePath], [file.exchanges.get('vendor')?.url, 'last'])
+    })
+  }
+
   it('needs no key for a source that no pair uses', () => {
     assert.ok(!isErr(parseSourceFile(LINES.with(8, '').join('\n'), {})))
   })
@@ -48,6 +70,13 @@ describe('the parser of GP_SOURCEFILE', () => {
     [5, '    symbols: { eth: ethereum }'],
     [5, "    headers: { key: '${BROKEN}' }"],
     [5, '    headers: { key: $KEY }'],
+    [5, "    headers: { key: '${KEY:-demo}' }"],
+    [5, "    headers: { key: '${KEY' }"],
+    [3, '    url: https://example.com/?key=${KEY:-demo}'],
+    [5, '    <<: vendor'],
+    [5, '    <<: [vendor]'],
+    [5, '    <<: *vendor'],
+    [5, '    headers: &loop { <<: *loop }'],
     [5, '    headers: [key=secret]'],
     [5, '    rateLimit: { requestsPerMinute: 0 }'],
     [5, '    exponent: 1e-8'],
