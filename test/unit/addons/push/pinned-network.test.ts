@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { PinnedNetwork } from '../../../../src/addons/push/pinned-network.ts'
+import { PinnedNetwork, areSameSigners } from '../../../../src/addons/push/pinned-network.ts'
 import { toSignedVersionJson } from '../../../../src/protocol/members/version-json.ts'
 import { verificationCurve } from '../../../../src/protocol/recover-address.ts'
 import { firstVersion, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
@@ -47,5 +47,14 @@ describe('PinnedNetwork', () => {
     const network = await follow([invented, [FIRST_JSON, SECOND_JSON]])
     assert.equal(network.currentPeriod?.version.firstRound, 10)
     assert.ok(recover.mock.callCount() < 50, `${recover.mock.callCount()}`)
+  })
+})
+
+describe('areSameSigners', () => {
+  it('requires the same addresses and the same minimum', () => {
+    const feed = { signers: MEMBERS.map(({ address }) => address).toSorted(), minimum: 3 }
+    assert.equal(areSameSigners(feed, { ...feed }), true)
+    assert.equal(areSameSigners(feed, { ...feed, minimum: 1 }), false)
+    assert.equal(areSameSigners(feed, { ...feed, signers: feed.signers.slice(1) }), false)
   })
 })
