@@ -18,9 +18,9 @@ interface Update extends UpdateCost {
 interface ForecastInput {
   /** In wei. */
   readonly balance: bigint
-  /** The newest block's base fee, and the chain's lowest tip, in wei per unit of gas. */
+  /** The newest block's base fee, and the tip that an update would offer, in wei per unit of gas. */
   readonly baseFee: bigint
-  readonly minTip: bigint
+  readonly suggestedTip: bigint
   readonly heartbeatsPerDay: number
   /** On the monotonic clock. */
   readonly nowMs: number
@@ -41,6 +41,10 @@ export class BalanceForecast {
   /** The account's price updates, oldest first. */
   #updates: readonly Update[] = []
 
+  get hasUpdates(): boolean {
+    return this.#updates.length > 0
+  }
+
   /** Records a price update. A later call for the same nonce corrects it, because the chain executes only one of them. */
   record(nonce: bigint, cost: UpdateCost, nowMs: number): void {
     const updates = [...this.#updates.filter((update) => update.nonce !== nonce), { ...cost, nonce, atMs: nowMs }]
@@ -52,11 +56,11 @@ export class BalanceForecast {
    * Returns the days that the balance will last with as many updates as in the last day, but at least the heartbeats.
    * It returns undefined if updates seem to be free.
    */
-  getDays({ balance, baseFee, minTip, heartbeatsPerDay, nowMs }: ForecastInput): number | undefined {
+  getDays({ balance, baseFee, suggestedTip, heartbeatsPerDay, nowMs }: ForecastInput): number | undefined {
     if (balance === 0n) return 0
 
     const samples = selectSamples(this.#updates)
-    const costs = samples.length > 0 ? samples : [{ gas: TYPICAL_GAS, tip: minTip, rollupFee: 0n }]
+    const costs = samples.length > 0 ? samples : [{ gas: TYPICAL_GAS, tip: suggestedTip, rollupFee: 0n }]
     const fees = costs.map(({ gas, tip, rollupFee }) => gas * (baseFee + tip) + rollupFee)
     const medianFee = fees.toSorted((a, b) => Number(a - b))[Math.floor((fees.length - 1) / 2)] ?? 0n
     if (medianFee === 0n) return undefined

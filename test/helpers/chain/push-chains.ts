@@ -36,7 +36,7 @@ const CHAINS: Readonly<
   },
   Base: {
     gwei: 0.005,
-    setting: { chainId: 8_453, blockMs: 2_000, rollupFee: 200n * GWEI },
+    setting: { chainId: 8_453, blockMs: 200, rollupFee: 200n * GWEI },
     server: { suggestedTip: undefined, isBalanced: true },
   },
 }

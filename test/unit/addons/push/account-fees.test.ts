@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
-import { describe, it } from 'node:test'
+import { describe, it, mock } from 'node:test'
 import type { SendResult, TransactionRequest } from '../../../../src/addons/push/account.ts'
+import { ChainError } from '../../../../src/core/sources/chain/chain-client.ts'
 import { DAY_MS, HOUR_MS } from '../../../../src/lib/time.ts'
 import {
   GWEI,
@@ -197,6 +198,29 @@ async function startWithBalance(chainId?: bigint): Promise<ReturnType<typeof sta
 }
 
 describe("the forecast of an account's balance", () => {
+  it('includes the suggested tip before the first update, and follows it', async () => {
+    const { clock, chain, account } = startAccount()
+    account.pushesPerDay = 1
+    async function readDays(): Promise<number | undefined> {
+      await account.readState(createState(1n).block)
+      account.balance = 1_000_000n * GWEI
+      return account.balanceDays
+    }
+
+    const outage = mock.method(chain, 'callForNumber', async (method: string) => {
+      if (/Fee|Price/.test(method)) throw new ChainError('HTTP 503')
+      return 0n
+    })
+    await readDays()
+    outage.mock.restore()
+    chain.tip = GWEI - 1n
+    assert.equal(await readDays(), 20)
+
+    chain.tip = 2n * GWEI - 1n
+    clock.compute(HOUR_MS)
+    assert.equal(await readDays(), 10)
+  })
+
   it('exists before the first update, and is 0 for an empty account even if gas is free', async () => {
     const { account } = await startWithBalance()
     assert.equal(account.balanceDays, 20)
