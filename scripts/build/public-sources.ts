@@ -34,6 +34,7 @@ const PYTHON_FILES: readonly string[] = [
   '_old_round_events.py',
   '_past_prices.py',
   '_pinned_trust.py',
+  '_poll_limit.py',
   '_price_pages.py',
   '_proven_days.py',
   '_query_nodes.py',
