@@ -10,14 +10,12 @@ import { parseMappingFile } from '../../src/addons/payments/mapping/mapping-file
 import { QuestionError } from '../../src/addons/payments/mapping/questions.ts'
 import { readPaymentFiles } from '../../src/addons/payments/read-files.ts'
 import type { Membership } from '../../src/agreements/members/membership.ts'
-import { type Clock, systemClock } from '../../src/lib/clock.ts'
 import { runCli } from '../helpers/cli/run-cli.ts'
-import { NodeNetwork } from '../helpers/cluster/running-node.ts'
 import { responders } from '../helpers/core/sources/coinbase-mock.ts'
 import { type TestDatabase, createTestDatabase } from '../helpers/db/postgres.ts'
+import { type TroubledNetwork, openTroubledNetwork } from '../helpers/node/troubled-network.ts'
 import { STORED_RELEASES, type StoredFacts, getStoredPath } from '../helpers/stored-data/releases.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
-import { until } from '../helpers/until.ts'
 
 /** Unpacks a release's data. Commands run in its directory. */
 async function unpack(t: TestContext, release: string) {
@@ -68,25 +66,20 @@ async function hasReportedSince(database: TestDatabase, time: Date): Promise<boo
 /** Starts the node at the time when the release stopped, and without a price, so that it adds no rows. */
 async function startNode(t: TestContext, database: TestDatabase, dataDir: string, facts: StoredFacts) {
   const startTime = new Date()
-  const offsetMs = facts.stoppedAtMs - Date.now()
-  const clock: Clock = {
-    now: () => ({ ...systemClock.now(), wallMs: systemClock.now().wallMs + offsetMs }),
-    after: (delayMs, task) => systemClock.after(delayMs, task),
-    sleep: (delayMs, signal) => systemClock.sleep(delayMs, signal),
-  }
-  const env = { GP_NETWORK: '', GP_SIGNERS: '', GP_QUIETPERIOD: '', GP_DATADIR: dataDir, ...facts.env }
-  const clocks = new Map([['upgraded', clock]])
-  const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 0, env, clocks })
-  network.coinbase.always(responders.hang())
-  const node = await network.startNode('upgraded', { GP_DATADIR: dataDir })
+  const env = { GP_NETWORK: '', GP_MINIMUMSIGNERCOUNT: '', GP_QUIETPERIOD: '', ...facts.env }
+  const options = { databaseUrl: database.url, signers: [], quorum: 0, env, startMs: facts.stoppedAtMs, stepMs: 5_000 }
+  const network = await openTroubledNetwork(t, options)
+  network.setResponder(responders.status(503))
+  const node = await network.startNode('upgraded', undefined, { GP_DATADIR: dataDir })
 
   assert.equal(node.peerId, facts.peerId)
   assert.ok(node.line('info', new RegExp(`signing as ${facts.signer}`)))
   await network.until(() => hasReportedSince(database, startTime), 'the node has migrated the database, and uses it')
-  return node
+  assert.deepEqual(node.logger.at('error'), [])
+  return { node, network }
 }
 
-async function assertMembership({ facts, run }: StoredData, dataDir: string): Promise<void> {
+async function assertMembership({ facts, run }: StoredData, dataDir: string, network: TroubledNetwork): Promise<void> {
   const readMembership = async (): Promise<Membership> =>
     JSON.parse(await run('members', '--json', '--data-dir', dataDir))
   const { version, pending } = await readMembership()
@@ -98,7 +91,7 @@ async function assertMembership({ facts, run }: StoredData, dataDir: string): Pr
 
   const hasApproved = async () =>
     (await readMembership()).pending.every(({ approvedBy }) => approvedBy.join() === facts.signer)
-  await until(hasApproved, 'the node has signed its saved approval again')
+  await network.until(hasApproved, 'the node has signed its saved approval again')
 }
 
 /** Returns the files that a valuation has added to the directory. */
@@ -124,8 +117,8 @@ for (const [release, { signsNoDays, hasPendingChange, files = [] }] of Object.en
       assert.equal(days.length === 0, signsNoDays === true)
       assert.equal(facts.pendingChanges.length, hasPendingChange ? 1 : 0)
 
-      const node = await startNode(t, database, dataDir, facts)
-      await assertMembership(stored, dataDir)
+      const { node, network } = await startNode(t, database, dataDir, facts)
+      await assertMembership(stored, dataDir, network)
       assert.equal(node.line('warn', /signing history/), undefined)
       await node.stop()
 
@@ -141,8 +134,8 @@ for (const [release, { signsNoDays, hasPendingChange, files = [] }] of Object.en
         const stored = await unpack(t, release)
         const dataDir = join(stored.directory, 'restored')
         await stored.run('restore', 'backup.tar', '--data-dir', dataDir)
-        await startNode(t, await loadDump(t, stored), dataDir, stored.facts)
-        await assertMembership(stored, dataDir)
+        const { network } = await startNode(t, await loadDump(t, stored), dataDir, stored.facts)
+        await assertMembership(stored, dataDir, network)
       })
     }
 

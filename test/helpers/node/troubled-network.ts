@@ -23,6 +23,8 @@ export interface TroubledNetworkOptions {
   readonly env?: Environment
   /** How far the clock moves between two looks at the nodes. The default suits everything that doesn't need a timely price. */
   readonly stepMs?: number
+  /** Where the clock starts, instead of noon tomorrow. */
+  readonly startMs?: number
 }
 
 /** Real nodes that share a manual clock. It moves only while a test is waiting, so minutes pass in milliseconds. */
@@ -48,7 +50,7 @@ export interface TroubledNetwork {
 export async function openTroubledNetwork(t: TestContext, options: TroubledNetworkOptions): Promise<TroubledNetwork> {
   const { databaseUrl, signers, quorum, stepMs = 15_000 } = options
   const root = await temporaryDirectory(t)
-  const clock = new ManualClock({ wallMs: (Math.floor(Date.now() / DAY_MS) + 1.5) * DAY_MS })
+  const clock = new ManualClock({ wallMs: options.startMs ?? (Math.floor(Date.now() / DAY_MS) + 1.5) * DAY_MS })
   const clocks = new Map<string, Clock>()
   const offsetsMs = new Map<string, number>()
   const env = {
