@@ -11,7 +11,7 @@ import { SETTINGS, SIGNERS, type SampleDays, attest, createRecentDays, serveSign
 import { type Version, runInDirectory } from './node-process.ts'
 import type { Measurement } from './report.ts'
 import { insertSample } from './signed-rows.ts'
-import type { Workbench } from './workbench.ts'
+import { type Workbench, query, readPostgresCpuMs } from './workbench.ts'
 
 /** Five days have 2,880 rows, with four signatures each. */
 const USUAL_DAYS = 5
@@ -23,7 +23,7 @@ const MAX_FILE_TO_DATABASE_RATIO = 2
 const VERIFY_DATABASE = 'verify, database'
 const VERIFY_FILE = 'verify, output of prices --json'
 
-/** CPU seconds by the name of the measurement. */
+/** CPU seconds of the command and Postgres together, by the name of the measurement. */
 type Timings = ReadonlyMap<string, number>
 
 export async function measureCommands(workbench: Workbench): Promise<Measurement[]> {
@@ -52,6 +52,8 @@ async function timeCommands(workbench: Workbench, version: Version, days: number
   const sample = createRecentDays(days)
   const databaseUrl = await workbench.createDatabase(version)
   await insertSample(databaseUrl, sample)
+  // Otherwise, autovacuum would do this in the middle of a measurement.
+  await query(databaseUrl, 'VACUUM ANALYZE')
   const directory = workbench.createDirectoryPath()
   const evidenceFiles = writeInputFiles(directory, sample)
 
@@ -59,8 +61,10 @@ async function timeCommands(workbench: Workbench, version: Version, days: number
   async function time(name: string, ...args: readonly string[]): Promise<string> {
     // Users run commands without the V8 flags for nodes.
     const script = version.command.at(-1) ?? ''
+    const postgresMsBefore = await readPostgresCpuMs(databaseUrl)
     const { cpuMs, stdout } = await runInDirectory(directory, [script, ...args], { GP_DATABASEURL: databaseUrl })
-    timings.set(name, cpuMs / 1_000)
+    const postgresMs = (await readPostgresCpuMs(databaseUrl)) - postgresMsBefore
+    timings.set(name, (cpuMs + postgresMs) / 1_000)
     return stdout
   }
   function findPage(prefix: string): string {
@@ -82,6 +86,7 @@ async function timeCommands(workbench: Workbench, version: Version, days: number
   writeFileSync(join(directory, 'rows.json'), await time('prices --json', 'prices', from, '--json'))
   await time('prices --xlsx', 'prices', from, '--xlsx')
   await time('prices --at', 'prices', '--at', '@times.txt')
+  await time('prices --at --json', 'prices', '--at', '@times.txt', '--json')
   await time('prices --daily', 'prices', from, '--daily')
   await time('prices --daily --html', 'prices', from, '--daily', '--html')
   await time('verify, daily closes', 'verify', findPage('eth-usd'), ...trust)

@@ -16,9 +16,8 @@ import type { StatementId } from '../src/protocol/statement.ts'
 import { fillLargeTable } from '../test/helpers/db/unsigned-rows.ts'
 import { signDay } from '../test/helpers/protocol/signed-days.ts'
 import { attest, statement, testSigners } from '../test/helpers/protocol/statements.ts'
-import { readTreeCpuMs } from './node-process.ts'
 import type { Measurement } from './report.ts'
-import { type Workbench, logger, query } from './workbench.ts'
+import { type Workbench, logger, query, readPostgresCpuMs } from './workbench.ts'
 
 const NETWORK = statement().network
 const PAIRS = Array.from({ length: 64 }, (_, index) => `ETH-Q${index + 1}`)
@@ -105,10 +104,7 @@ async function listOnBothSides(history: PostgresPriceHistory, day: UtcDay, range
 
 /** @returns the CPU time that the server uses during the task, in milliseconds */
 async function measurePostgres(url: string, task: () => Promise<void>): Promise<number> {
-  const sql = `SELECT split_part(pg_read_file('postmaster.pid'), E'\\n', 1)::int AS pid`
-  const [server] = await query<{ pid: number }>(url, sql)
-  if (server === undefined) throw new Error('Postgres is not running')
-  const cpuMsBefore = readTreeCpuMs(server.pid)
+  const cpuMsBefore = await readPostgresCpuMs(url)
   await task()
-  return readTreeCpuMs(server.pid) - cpuMsBefore
+  return (await readPostgresCpuMs(url)) - cpuMsBefore
 }

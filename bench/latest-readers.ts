@@ -4,9 +4,8 @@ import { once } from 'node:events'
 import { Agent, type IncomingMessage, get } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { type Network, withNetworks } from './network.ts'
-import { readTreeCpuMs } from './node-process.ts'
 import type { Measurement } from './report.ts'
-import { type Workbench, query } from './workbench.ts'
+import { type Workbench, query, readPostgresCpuMs } from './workbench.ts'
 
 const READERS = 64
 /** This many requests fit into a client's rate limit. */
@@ -38,10 +37,8 @@ async function waitForPrice(workbench: Workbench, { databaseUrl, signers }: Netw
 
 /** Returns the CPU time of the first signing node plus that of the whole Postgres server. */
 async function readCpuMs({ databaseUrl, signers: [node] }: Network): Promise<number> {
-  const sql = `SELECT split_part(pg_read_file('postmaster.pid'), E'\\n', 1)::int AS pid`
-  const [server] = await query<{ pid: number }>(databaseUrl, sql)
-  if (node === undefined || server === undefined) throw new Error('the network is not running')
-  return node.readCpuMs() + readTreeCpuMs(server.pid)
+  if (node === undefined) throw new Error('the network is not running')
+  return node.readCpuMs() + (await readPostgresCpuMs(databaseUrl))
 }
 
 /** Acts as a reverse proxy for clients that each send one request after another. Every run has new clients. */

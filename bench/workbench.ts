@@ -9,7 +9,7 @@ import { startEmbeddedPostgres } from '../src/db/embedded/embedded-postgres.ts'
 import { systemClock } from '../src/lib/clock.ts'
 import type { Logger } from '../src/lib/logger.ts'
 import { findFreePortRange } from '../src/lib/free-port.ts'
-import { type Version, runCommand } from './node-process.ts'
+import { type Version, readTreeCpuMs, runCommand } from './node-process.ts'
 
 /** What all sections share: the versions to measure, one Postgres, and a temporary directory. */
 export class Workbench {
@@ -78,6 +78,14 @@ export async function query<Row>(url: string, sql: string, values: readonly unkn
   } finally {
     await client.end()
   }
+}
+
+/** Returns the CPU time that all processes of a Postgres server have used so far. */
+export async function readPostgresCpuMs(url: string): Promise<number> {
+  const sql = `SELECT split_part(pg_read_file('postmaster.pid'), E'\\n', 1)::int AS pid`
+  const [server] = await query<{ pid: number }>(url, sql)
+  if (server === undefined) throw new Error('Postgres is not running')
+  return readTreeCpuMs(server.pid)
 }
 
 function print(message: string): void {

@@ -4,7 +4,7 @@ import { DAY_COLUMNS, ROUND_COLUMNS } from '../../../api/formats/csv.ts'
 import { formatApiTime, toPriceAtJson, toRoundPriceJson } from '../../../api/formats/price-json.ts'
 import type { ComputedPrice } from '../../../core/sources/chain/pool-reader.ts'
 import type { MultiNetworkReader } from '../../../db/read/multi-network-reader.ts'
-import type { PriceReader } from '../../../db/read/price-reader.ts'
+import type { PostgresPriceReader } from '../../../db/read/postgres-price-reader.ts'
 import { systemClock } from '../../../lib/clock.ts'
 import type { JsonObject } from '../../../lib/json.ts'
 import type { SecretValue } from '../../../lib/secrets/secret-value.ts'
@@ -18,7 +18,7 @@ import { readLatestPrice } from '../../connect/database.ts'
 import { CommandError } from '../../errors.ts'
 import { chooseIntervalMs } from '../../options/rpc-flags.ts'
 import { createRowFormat, printPriceList } from './prices-formats.ts'
-import { type PastPricesFlags, getRangeDays, readPriceAt, readRequestedTimes } from './prices-past.ts'
+import { type PastPricesFlags, getRangeDays, readPricesAt, readRequestedTimes } from './prices-past.ts'
 
 /** The only pair that can be computed. */
 const PAIR = UNISWAP.pair
@@ -42,7 +42,7 @@ interface FillContext {
   /** Reads the prices of all networks in the database. Undefined if there is no database, or if it has no prices of the pair. */
   readonly database: MultiNetworkReader | undefined
   /** Reads the prices of the one network that signs the pair. Undefined whenever `database` is. */
-  readonly networkReader: PriceReader | undefined
+  readonly networkReader: PostgresPriceReader | undefined
   readonly intervalMs: number
   /** The start of the newest round that has a price, either on the chain or in the database. */
   readonly newestStartMs: number
@@ -101,7 +101,7 @@ async function createFillContext(
 }
 
 /** Returns the network's round length. The reader doesn't expose it, but a lookup reports the default maximum age of two rounds. */
-async function readNetworkIntervalMs(reader: PriceReader): Promise<number | undefined> {
+async function readNetworkIntervalMs(reader: PostgresPriceReader): Promise<number | undefined> {
   const { maxAgeMs } = await reader.getPriceAt({ pair: PAIR, timeMs: 0 })
   return maxAgeMs === undefined ? undefined : maxAgeMs / 2
 }
@@ -129,10 +129,18 @@ async function planTimeRows(
   { networkReader, intervalMs }: FillContext,
   flags: PastPricesFlags,
 ): Promise<readonly PlannedRow[]> {
+  const times = await readRequestedTimes(flags)
+  const networkPrices = new Map<number, JsonObject | undefined>()
+  if (networkReader !== undefined) {
+    for await (const { lookup, priceJson } of readPricesAt(networkReader, times, { ...flags, pair: PAIR })) {
+      networkPrices.set(lookup.timeMs, priceJson)
+    }
+  }
+
   const rows: PlannedRow[] = []
-  for (const timeMs of await readRequestedTimes(flags)) {
+  for (const timeMs of times) {
     const at = formatApiTime(timeMs)
-    const networkPrice = networkReader && (await readPriceAt(networkReader, { ...flags, pair: PAIR, timeMs })).priceJson
+    const networkPrice = networkPrices.get(timeMs)
     const startMs = findComputedRoundStartMs(timeMs, intervalMs)
     rows.push({
       networkRow: networkPrice && { at, ...networkPrice },

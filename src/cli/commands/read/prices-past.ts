@@ -3,10 +3,12 @@
 import { DAY_COLUMNS, ROUND_COLUMNS } from '../../../api/formats/csv.ts'
 import { describeMissingPrice, formatApiTime, toPriceAtJson } from '../../../api/formats/price-json.ts'
 import type { MultiNetworkReader } from '../../../db/read/multi-network-reader.ts'
-import type { PriceAtTime, PriceReader } from '../../../db/read/price-reader.ts'
+import type { PostgresPriceReader } from '../../../db/read/postgres-price-reader.ts'
+import type { PriceAtTime } from '../../../db/read/price-reader.ts'
 import { systemClock } from '../../../lib/clock.ts'
 import { readTextFile, readTextStream } from '../../../lib/files.ts'
 import type { JsonObject } from '../../../lib/json.ts'
+import { splitIntoChunks } from '../../../lib/lists.ts'
 import {
   type DailyHours,
   DAY_MS,
@@ -22,6 +24,8 @@ import { type FormatFlags, createRowFormat, printPriceList } from './prices-form
 
 /** A date like 31.01.2026 at the start of a text, as spreadsheets in much of Europe format it. */
 const DOTTED_DATE = /^(?<day>\d\d)\.(?<month>\d\d)\.(?<year>\d{4})/
+/** Planning a statement takes Postgres much longer than looking up one time. A larger batch could reach the statement timeout. */
+const TIMES_PER_QUERY = 100
 
 export interface PastPricesFlags extends PriceFilterFlags, TimeRangeFlags, FormatFlags {
   /** Each value is a time, `@FILE` for a file with one time per line, or `-` for standard input. */
@@ -52,9 +56,8 @@ export async function printPricesAt(prices: MultiNetworkReader, flags: PastPrice
   const missingPriceReasons: string[] = []
 
   async function* generateRows(): AsyncGenerator<JsonObject> {
-    for (const timeMs of times) {
-      const at = formatApiTime(timeMs)
-      const { lookup, priceJson } = await readPriceAt(prices.getReader(network), { ...flags, pair, timeMs })
+    for await (const { lookup, priceJson } of readPricesAt(prices.getReader(network), times, { ...flags, pair })) {
+      const at = formatApiTime(lookup.timeMs)
       if (priceJson !== undefined) {
         yield { at, ...priceJson }
         continue
@@ -103,19 +106,22 @@ export async function readRequestedTimes({ at = [], timezone }: PastPricesFlags)
 }
 
 /**
- * Looks up the price at a time. `priceJson` is undefined if there is no such price. With `--json`, it includes the proof that the
+ * Looks up the price at each time. `priceJson` is undefined if there is no such price. With `--json`, it includes the proof that the
  * price belongs to a signed day.
  */
-export async function readPriceAt(
-  reader: PriceReader,
-  { pair, timeMs, maxAge, json }: PastPricesFlags & { readonly pair: string; readonly timeMs: number },
-): Promise<{ readonly lookup: PriceAtTime; readonly priceJson: JsonObject | undefined }> {
-  const lookup = await reader.getPriceAt({ pair, timeMs, maxAgeMs: maxAge && maxAge * 1_000 })
-  const roundPrice = lookup.price
-  const attestation = roundPrice?.price.attestation
-  const needsProof = json === true && attestation !== undefined
-  const dayProof = needsProof ? await reader.findDayProof(attestation) : undefined
-  return { lookup, priceJson: toPriceAtJson(lookup, dayProof) }
+export async function* readPricesAt(
+  reader: PostgresPriceReader,
+  timesMs: readonly number[],
+  { pair, maxAge, json }: PastPricesFlags & { readonly pair: string },
+): AsyncGenerator<{ readonly lookup: PriceAtTime; readonly priceJson: JsonObject | undefined }> {
+  for (const batch of splitIntoChunks(timesMs, TIMES_PER_QUERY)) {
+    for (const lookup of await reader.getPricesAt(batch, { pair, maxAgeMs: maxAge && maxAge * 1_000 })) {
+      const attestation = lookup.price?.price.attestation
+      const needsProof = json === true && attestation !== undefined
+      const dayProof = needsProof ? await reader.findDayProof(attestation) : undefined
+      yield { lookup, priceJson: toPriceAtJson(lookup, dayProof) }
+    }
+  }
 }
 
 /**

@@ -60,6 +60,19 @@ describe('the price at a given time', () => {
     assert.equal(await getMedianAt(3 * INTERVAL_MS + 901), undefined)
   })
 
+  it('is the same when several times are looked up together, in any order', async (t) => {
+    const rows = [0, 1, 2, 9].map((round) => createRow(round, 100, { price: price(`${round + 1}`) }))
+    const reader = openPriceReader(await createDatabaseWith(t, rows))
+    const times = [9.5, 0, 1, 5, 1.5, 1, 2.5].map((rounds) => START + rounds * INTERVAL_MS)
+    const found = await reader.getPricesAt(times, { pair })
+    assert.deepEqual(
+      found.map((lookup) => lookup.price?.median),
+      ['10', undefined, '1', undefined, '2', '1', '3'],
+    )
+    for (const [index, timeMs] of times.entries())
+      assert.deepEqual(found[index], await reader.getPriceAt({ pair, timeMs }))
+  })
+
   it('is missing during a gap, whose start and end are reported', async (t) => {
     const disputed = [createRow(2, 0), createRow(2, 0, { price: price('5') })]
     const reader = await openReaderWith(t, [createRow(0, 10), ...disputed, createRow(9, 20)])
