@@ -59,13 +59,15 @@ describe('one of three exchanges', () => {
     }
   })
 
-  it('causes no warning if it fails in one round out of ten', async () => {
-    const { kraken, runRounds } = createSources()
-    for (let round = 0; round < 100; round++) {
-      kraken.always = round % 10 === 0 ? failWith() : returnPrices()
-      assert.deepEqual(await runRounds(1), [])
-    }
-  })
+  for (const outageRounds of [1, 3]) {
+    it(`causes no warning if it fails in a tenth of the rounds, ${outageRounds} at a time`, async () => {
+      const { kraken, runRounds } = createSources()
+      for (let round = 0; round < 100; round++) {
+        kraken.always = round % (10 * outageRounds) < outageRounds ? failWith() : returnPrices()
+        assert.deepEqual(await runRounds(1), [])
+      }
+    })
+  }
 
   it('causes no warning for a pair that it has never listed', async () => {
     const { kraken, runRounds } = createSources(['ETH-USD', 'ETH-BRL'])
