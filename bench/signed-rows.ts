@@ -39,9 +39,9 @@ export async function insertSignedRows(url: string, { signers, rounds, untilMs }
 /** Inserts the sample's signed days, and all their rows. */
 export async function insertSample(url: string, { days, statements }: SampleDays): Promise<void> {
   const table = new PostgresPriceTable({ logger, counters: noopMetrics.counters }, { url, ...SETTINGS })
-  const rows = Array.from(statements.values(), (statement) => ({
-    attestation: attest(statement, ...SIGNERS),
-    lastSignedAtMs: statement.observedAt + 100,
+  const rows = Array.from(statements.values(), (proposal) => ({
+    attestation: attest(proposal, ...SIGNERS),
+    lastSignedAtMs: proposal.observedAt + 100,
   }))
   for (const batch of splitIntoChunks(rows, ROWS_PER_BATCH)) await table.write(batch)
 
