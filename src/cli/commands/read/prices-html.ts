@@ -36,7 +36,10 @@ export async function writeDailyClosesFile(
   const isSimulated = isSimulatedNetwork(network)
 
   const range = isSimulated ? await readSimulatedRange(reader, network, flags) : await readRange(reader, pair, flags)
-  const proof = dropTrailingUnprovenDays(await createDailyClosesProof(reader, range, latestPrice))
+  const proveRange = (first: number) => createDailyClosesProof(reader, { ...range, first }, latestPrice)
+  const wholeProof = await proveRange(range.first)
+  const skippedCount = countLeadingDaysToDrop(wholeProof)
+  const proof = dropTrailingUnprovenDays(skippedCount === 0 ? wholeProof : await proveRange(range.first + skippedCount))
   const versions = await readFileVersions(reader, latestPrice, flags)
   const page = createClosesPage(proof, { nowMs: systemClock.now().wallMs, versions })
 
@@ -88,6 +91,21 @@ async function readSimulatedRange(
     throw new CommandError(`no day of ${network} is signed yet: in a simulated network, a day lasts 60 rounds`)
   }
   return { first: Math.max(oldestDay, newestDay - DEFAULT_DAY_COUNT + 1), last: newestDay, records }
+}
+
+/**
+ * Counts the days to leave out at the start, and says where the file then starts. Nothing can prove that the last days before a
+ * network's first record had no price. A file has no gaps, so the days before those are left out too.
+ */
+function countLeadingDaysToDrop(proof: ClosesProof): number {
+  const { prices } = verifyClosesProof(proof)
+  const firstPricedIndex = proof.days.findIndex((day) => day.close !== null || day.isUnproven === true)
+  const count = prices.slice(0, Math.max(0, firstPricedIndex)).findLastIndex(isUnproven) + 1
+  const firstKept = prices[count]
+  if (count > 0 && firstKept !== undefined) {
+    process.stderr.write(`the file starts with ${getDayName(firstKept)}, because the days before it have no price\n`)
+  }
+  return count
 }
 
 /**
