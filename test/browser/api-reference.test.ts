@@ -3,6 +3,8 @@ import { describe, it } from 'node:test'
 import { WITHOUT_BROWSER } from '../helpers/browser/chromium.ts'
 import { measureOverflow } from '../helpers/browser/dashboard-browser.ts'
 import { execute, openTab } from '../helpers/browser/api-reference.ts'
+import { SampleNetwork } from '../helpers/browser/sample-network.ts'
+import { openSite } from '../helpers/browser/site.ts'
 
 describe('the API reference', { skip: WITHOUT_BROWSER }, () => {
   it('opens the route that a link points to, and sends requests that work without editing', async (t) => {
@@ -17,6 +19,25 @@ describe('the API reference', { skip: WITHOUT_BROWSER }, () => {
     const rounds = await execute(page.locator('#operations-Prices-rounds'))
     assert.doesNotMatch(rounds.url, /from=|to=/)
     assert.match(rounds.body, /"pair": "ETH-USD"/)
+  })
+
+  it('prefills the request for a past price with a price of a signed day', async (t) => {
+    const world = new SampleNetwork({ nodes: 4 })
+    world.signDays()
+    // The mock signs its rows when they are first read, which could take longer than the page waits for its examples.
+    world.table.listPricedRounds('ETH-USD')
+    const { page, url } = await openSite(t, world)
+    await page.goto(`${url}docs#pricesIdPast`)
+    const { status, body } = await execute(page.locator('#operations-Proofs-pricesIdPast'))
+    assert.equal(status, '200', body)
+  })
+
+  it('says that the OpenAPI document is an object', async (t) => {
+    const { page, url } = await openTab(t)
+    await page.goto(`${url}docs#openapiJson`)
+    const response = page.locator('#operations-Service-openapiJson .response[data-code="200"]')
+    await response.getByText('object').waitFor()
+    assert.doesNotMatch(await response.innerText(), /string/)
   })
 
   it('documents the event stream, but does not offer to send a request that would never end', async (t) => {

@@ -127,7 +127,7 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
 
     await t.test('do not trust a node whose network does not match the fingerprint in the link', async () => {
       const page = await openPeer(t, `${node1.httpUrl}/peer#0x${'12'.repeat(32)}`)
-      await page.locator('#problem', { hasText: '0x1212' }).waitFor()
+      await page.locator('#pin-problem', { hasText: '0x1212' }).waitFor()
       assert.deepEqual(await readRoundTimes(page), [])
       await page.close()
     })

@@ -37,6 +37,8 @@ it(
     const page = await context.newPage()
     await page.goto(server.url)
     await page.getByText('Nobody yet.').waitFor()
+    membership = { ...joining, current: undefined, online: joining.requests.map(({ signer }) => signer) }
+    await page.getByText(/waiting for the founder.*dismisses/).waitFor()
     membership = joining
     await page.getByText('kyoto').waitFor()
     await page.getByRole('button', { name: 'Copy' }).first().click()
@@ -44,6 +46,8 @@ it(
     assert.deepEqual([await findAccessibilityProblems(page), await measureOverflow(page)], [[], 0])
 
     await server.close()
+    await page.getByRole('heading', { name: 'No connection' }).waitFor()
+    assert.doesNotMatch(await page.locator('main').innerText(), /waiting|kyoto/)
     const dashboard = createServer((_, response) => response.end('<!doctype html><p>The newest price'))
     defer(t, () => {
       dashboard.close()

@@ -370,7 +370,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     const { page } = await openNetwork(t, world)
     for (const name of names) await page.locator('#nodes').getByText(name).waitFor()
     await page.locator('#pin').getByText('Pin this fingerprint').click()
-    await page.locator('#pin').getByText('Pinned: 0x').waitFor()
+    await page.locator('#pin').getByText('Your fingerprint: 0x').waitFor()
     await page.getByRole('link', { name: 'Price', exact: true }).click()
     await page.locator('#signers').getByText('lagos').waitFor()
     await waitUntilAllChecked(page)
@@ -383,9 +383,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     assert.equal(await page.locator('img:not(.brand > img)').count(), 0)
 
     await page.goto(`${new URL('/', page.url()).href}?pin=0x${'12'.repeat(32)}`)
-    await page.locator('#newest[data-state=invalid]').waitFor()
-    await page.locator('#proof').click()
-    await page.locator('dialog[open]').getByText('pinned version').first().waitFor()
+    await page.locator('#proof[data-check=unchecked]').waitFor()
   })
 
   it('verifies a price against the network version that was in effect in its round', async (t) => {

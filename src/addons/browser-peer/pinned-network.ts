@@ -5,12 +5,12 @@
 
 import { fetchJson } from '../../api/web/dashboard/state/api-client.ts'
 import type { Network } from '../../api/web/dashboard/state/api-types.ts'
-import { parseLinkFingerprint } from '../../api/web/dashboard/state/page-link.ts'
+import type { Pin } from '../../api/web/site/pin.ts'
 import { isErr } from '../../lib/result.ts'
 import type { Hex } from '../../protocol/hex.ts'
 import { getVersionId } from '../../protocol/members/network-version.ts'
 import type { PeerDatabase } from './database.ts'
-import { type PinnedNetwork, TrustedNetwork } from './trusted-network.ts'
+import { type PinnedNetwork, TrustedNetwork, UnconfirmedPinError } from './trusted-network.ts'
 
 /** The name under which the pinned network is stored in the database. */
 const STORAGE_KEY = 'trust'
@@ -19,10 +19,10 @@ const STORAGE_KEY = 'trust'
  * Returns the network to trust. The fingerprint in the page's URL comes first, then the network from an earlier visit, and
  * finally whatever the page's node reports.
  *
- * @throws {Error} if the fingerprint in the URL is malformed, or if the node's network doesn't match it
+ * @throws {UnconfirmedPinError} if the fingerprint in the URL is malformed, or if the node's network doesn't match it
  */
-export async function resolvePinnedNetwork(database: PeerDatabase): Promise<PinnedNetwork> {
-  const linkFingerprint = readLinkFingerprint()
+export async function resolvePinnedNetwork(database: PeerDatabase, linkFingerprint: Pin): Promise<PinnedNetwork> {
+  if (isErr(linkFingerprint)) throw new UnconfirmedPinError('malformed', linkFingerprint.error)
   const stored = await database.getValue<PinnedNetwork>(STORAGE_KEY)
 
   if (stored !== undefined) {
@@ -47,14 +47,6 @@ export async function resolvePinnedNetwork(database: PeerDatabase): Promise<Pinn
   await database.clear()
   await savePinnedNetwork(database, { ...fetched, versions })
   return fetched
-}
-
-function readLinkFingerprint(): Hex | null {
-  // `location.hash` can't distinguish a link without a fingerprint from a link that was cut off after its #.
-  const [, text = null] = location.href.split('#', 2)
-  const fingerprint = parseLinkFingerprint(text)
-  if (isErr(fingerprint)) throw new Error(fingerprint.error)
-  return fingerprint
 }
 
 export function savePinnedNetwork(database: PeerDatabase, network: PinnedNetwork): Promise<void> {

@@ -3,6 +3,8 @@ import { CodedError } from '../../lib/errors.ts'
 export type ProofFileErrorCode =
   /** A file can't be checked, because it is not a proof. The message says what it is instead, and what to do. */
   | 'not-a-proof'
+  /** A file can't be checked, because the reader's fingerprint is not in any member list that is at hand. It may be genuine. */
+  | 'unconfirmed-pin'
   /** A file was not created, because it would not pass verification. */
   | 'would-be-invalid'
 
@@ -12,6 +14,10 @@ export type ProofFileErrorCode =
  */
 export class ProofFileError extends CodedError<ProofFileErrorCode> {
   override readonly name = 'ProofFileError'
+}
+
+export function isUnconfirmedPinError(error: unknown): error is ProofFileError {
+  return error instanceof ProofFileError && error.code === 'unconfirmed-pin'
 }
 
 export function isNotAProofError(error: unknown): error is ProofFileError {

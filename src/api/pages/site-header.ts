@@ -13,11 +13,26 @@ export interface SiteHeaderOptions {
   /** Static pages leave out `isSimulated` and `isBootstrap`. Their script calls `showNetworkInHeader` instead. */
   readonly isSimulated?: boolean
   readonly isBootstrap?: boolean
+  /** Whose signatures the page accepts without a pin. Null on a page that knows no signers yet. */
+  readonly trust?: TrustState | null
   /** Replaces the logo's image file, for a page that must not load other files. */
   readonly logo?: Html
 }
 
 export const SIMULATED_LABEL = 'Simulated prices'
+
+/** What the header says about the signers whose signatures a page accepts. */
+export const TRUST_LABELS = {
+  reported: 'Signers reported by this node',
+  'built-in': 'Signers built into this page',
+  pasted: 'Signers that you pasted',
+  checking: 'Checking your fingerprint…',
+  pinned: 'Signers pinned',
+  open: 'Pinned, but anyone can sign',
+  unconfirmed: 'Fingerprint not confirmed',
+} as const
+
+export type TrustState = keyof typeof TRUST_LABELS
 
 interface NavigationLink {
   readonly page: SitePage
@@ -37,14 +52,24 @@ const LINKS: readonly NavigationLink[] = [
 
 export function renderSiteHeader(options: SiteHeaderOptions): Html {
   const { page, isSimulated = false, isBootstrap = false, logo = html`<img src="favicon.svg" alt="" />` } = options
+  const { trust = 'reported' } = options
+  const trustLabel = trust && html`<span id="signer-trust" data-state="${trust}">${TRUST_LABELS[trust]}</span>`
   // A hidden badge has no text, because previews of saved pages also show hidden elements.
   const badge = isSimulated
     ? html`<p class="simulated" id="simulated">${SIMULATED_LABEL}</p>`
     : html`<p class="simulated" id="simulated" hidden></p>`
   return html`<header class="site-header${isBootstrap && ' bootstrap'}">
-    ${renderBrand(logo, page)} ${badge} ${renderStatus(page)} ${page && renderNavigation(page)}
-    <button type="button" id="theme" aria-label="Dark theme" title="Switch between the light and dark themes"></button>
-  </header>`
+      ${renderBrand(logo, page)} ${badge}
+      <div class="header-status">${renderStatus(page)} ${trustLabel ?? undefined}</div>
+      ${page && renderNavigation(page)}
+      <button
+        type="button"
+        id="theme"
+        aria-label="Dark theme"
+        title="Switch between the light and dark themes"
+      ></button>
+    </header>
+    <p class="problem" id="pin-problem" role="alert" hidden></p>`
 }
 
 /**

@@ -64,6 +64,7 @@ export function createBootstrapView(options: BootstrapViewOptions): RunningView 
       // The offset is positive if this node's clock is behind the signers' clocks.
       clockOffsetMs: toWholeMsOrNull(receiver.clockMonitor.getOthersAheadMs()),
       sources: [],
+      waitingChanges: [],
       stampRoots: [],
       voidDays: [],
     }),

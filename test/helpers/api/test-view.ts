@@ -30,6 +30,7 @@ export function createTestView(clock: ManualClock, options: Partial<NetworkViewO
     nextPrice: null,
     clockOffsetMs: null,
     sources: [],
+    waitingChanges: [],
     stampRoots: [],
     voidDays: [],
   }

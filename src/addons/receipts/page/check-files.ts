@@ -9,8 +9,8 @@ import { matchSheets } from '../../payments/proof/match-sheets.ts'
 import { type FileResult, checkFile } from '../check-file.ts'
 import { type FoundRecord, findConflictingRecords, locateRecords } from '../conflicting-records.ts'
 import { MAX_PROOF_FILE_MB, SPREADSHEET_MESSAGE, readDocuments } from '../other-files.ts'
-import { isNotAProofError } from '../proof-file-error.ts'
-import { type PageTrust, isMissingVersionsError } from './trust.ts'
+import { isNotAProofError, isUnconfirmedPinError } from '../proof-file-error.ts'
+import type { PageTrust } from './trust.ts'
 
 /** The result for a file that contains a proof. A file with one proof per line has a result for each line. */
 export interface CheckedProof {
@@ -29,6 +29,8 @@ export interface UncheckedFile {
   readonly reason: string
   /** Set if the file was readable but contains no proof. It may then be a sheet of payments. */
   readonly content?: NamedBytes
+  /** Whether the file is a proof, but neither it nor the page matches the reader's fingerprint. */
+  readonly isPinUnconfirmed?: boolean
 }
 
 export type CheckedFile = CheckedProof | UncheckedFile
@@ -79,7 +81,7 @@ export class CheckSession {
     } catch (error) {
       const reason = explainError(error)
       if (isNotAProofError(error) && bytes !== undefined) return [{ name, reason, content: { name, bytes } }]
-      return [{ name, reason }]
+      return [{ name, reason, isPinUnconfirmed: isUnconfirmedPinError(error) }]
     }
   }
 
@@ -144,7 +146,7 @@ function findConflictingRecord(
 }
 
 function explainError(error: unknown): string {
-  if (isNotAProofError(error) || isMissingVersionsError(error)) return error.message
+  if (isNotAProofError(error) || isUnconfirmedPinError(error)) return error.message
   if (error instanceof DOMException) {
     return "it can't be read. If it is a folder, choose the files in it. Otherwise, copy it to this computer first"
   }

@@ -1,6 +1,9 @@
 /** The entry point of `/docs`, the API reference. It starts Swagger UI. */
 
+import { fetchJson } from '../dashboard/state/api-client.ts'
+import { confirmNetwork } from '../dashboard/verification/confirm-network.ts'
 import { initThemeButton } from '../site/header.ts'
+import { initPin } from '../site/pin.ts'
 import { type OpenApiDocument, adaptDocument } from './displayed-document.ts'
 import { findExampleValues } from './example-values.ts'
 import { createSitePlugin } from './swagger-plugin.ts'
@@ -56,6 +59,8 @@ function showFailure(container: HTMLElement, error: unknown): void {
   container.textContent = `Cannot load the API reference: ${reason}. Reload the page to try again.`
 }
 
+const pin = initPin()
+if (pin !== null) void confirmNetwork(pin, fetchJson('/v1/network'))
 initThemeButton((isDark) => document.documentElement.classList.toggle('dark-mode', isDark))
 // If Swagger UI isn't installed, the page has no container and shows an explanation instead.
 const container = document.getElementById('swagger-ui')

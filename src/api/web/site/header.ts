@@ -1,6 +1,8 @@
 /** Adds behavior to the header that all pages share. `src/api/pages/site-header.ts` renders its HTML. */
 
-import { SIMULATED_LABEL, type SitePage } from '../../pages/site-header.ts'
+import { type Result, isErr } from '../../../lib/result.ts'
+import { SIMULATED_LABEL, type SitePage, TRUST_LABELS, type TrustState } from '../../pages/site-header.ts'
+import type { Pin } from './pin.ts'
 
 const THEME_STORAGE_KEY = 'gossip-price-theme'
 
@@ -19,6 +21,37 @@ export function showNetworkInHeader({ simulated, role }: HeaderNetwork): void {
   if (isBadgeVisible === simulated) return
   badge.hidden = !simulated
   badge.textContent = simulated ? SIMULATED_LABEL : ''
+}
+
+/** Whose signatures a page accepts. */
+export interface PageTrustStatus {
+  readonly state: TrustState
+  /** Why the reader's pin can't be used, and what to do. */
+  readonly problem?: string
+}
+
+/** Returns the status of a page that has not yet compared the pin with a network. */
+export function getInitialTrust(pin: Pin): PageTrustStatus {
+  if (isErr(pin)) return getPinnedTrust(pin)
+  return { state: pin === null ? 'reported' : 'checking' }
+}
+
+/** @param confirmed - the signers that the pin has confirmed, which are null in an open network */
+export function getPinnedTrust(confirmed: Result<{ readonly signers: unknown }>): PageTrustStatus {
+  if (isErr(confirmed)) return { state: 'unconfirmed', problem: confirmed.error }
+  return { state: confirmed.signers === null ? 'open' : 'pinned' }
+}
+
+/** Shows in the header whose signatures the page accepts, and below it any problem with the pin. */
+export function showTrust({ state, problem = '' }: PageTrustStatus): void {
+  const label = findInHeader('#signer-trust')
+  const banner = findInHeader('~ #pin-problem')
+  // The dashboard calls this on every render, and screen readers announce every assignment to the banner.
+  if (label.dataset['state'] === state && banner.textContent === problem) return
+  label.dataset['state'] = state
+  label.textContent = TRUST_LABELS[state]
+  banner.textContent = problem
+  banner.hidden = problem === ''
 }
 
 /** Marks a link as the current page. The dashboard needs this because it switches views without loading a page. */

@@ -11,7 +11,7 @@ import {
 } from '../signers/signer-status.ts'
 import { type PageState, getSettings } from '../state/page-state.ts'
 import { showText } from '../ui/dom.ts'
-import { isUpToDate } from './node-condition.ts'
+import { getSignerNoun, isUpToDate } from './node-condition.ts'
 
 interface HeaderStatus {
   readonly text: string
@@ -43,7 +43,7 @@ export function getHeaderStatus(state: PageState): HeaderStatus {
 }
 
 /** Says which prices have stopped, if any. */
-function describeOutage(state: PageState): string | undefined {
+export function describeOutage(state: PageState): string | undefined {
   const { pairs, minimumSigners } = getSettings(state)
   const overdue = getPriceProblems(state).filter(({ code }) => code === 'overdue')
   const stoppedPairs = new Set(overdue.flatMap((problem) => problem.pairs))
@@ -74,7 +74,7 @@ function getNodesStatus(state: PageState): HeaderStatus {
   const isReadyOrStarting = state.network?.health.ready === true || isStarting(state)
   const areAllSignersHealthy = [...conditions.values()].every(isUpToDate)
   return {
-    text: `${onlineCount} of ${formatCount(signers.length, 'signer')} online`,
+    text: `${onlineCount} of ${formatCount(signers.length, getSignerNoun(state))} online`,
     level: isReadyOrStarting && areAllSignersHealthy ? 'good' : 'warn',
   }
 }

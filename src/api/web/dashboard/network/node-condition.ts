@@ -26,6 +26,14 @@ export const CONDITION_LABELS: Readonly<Record<NodeCondition, string>> = {
 /** This is shown instead of "online" for a signer that has not signed for several rounds. */
 export const NOT_SIGNING_LABEL = 'not signing'
 
+/** This is shown instead of any condition while the page has no connection, because what it has last heard may be outdated. */
+export const OUTDATED_LABEL = 'unknown'
+
+/** Returns what to call the nodes that may sign. A bootstrap node without a list can't tell signers from applicants or former members. */
+export function getSignerNoun({ network }: PageState): 'signer' | 'node' {
+  return network?.role === 'bootstrap' && network.signers === null ? 'node' : 'signer'
+}
+
 export function getNodeCondition({ state, connection }: Pick<SeenNode, 'state' | 'connection'>): NodeCondition {
   if (connection === 'none' && state !== 'gone') return 'unconnected'
   return state
@@ -57,17 +65,18 @@ export function summarizeNetwork(
   nodes: readonly SeenNode[],
   signerConditions: ReadonlyMap<string, NodeCondition>,
   bootstrapCount: number,
+  signerNoun = 'signer',
 ): string {
   const observerCount = nodes.filter(({ signer }) => !signerConditions.has(signer)).length
   const groups: string[] = []
-  if (signerConditions.size > 0) groups.push(summarizeSigners([...signerConditions.values()]))
+  if (signerConditions.size > 0) groups.push(summarizeSigners([...signerConditions.values()], signerNoun))
   if (observerCount > 0) groups.push(formatCount(observerCount, 'observer'))
   if (bootstrapCount > 0) groups.push(formatCount(bootstrapCount, 'bootstrap node'))
   return groups.length === 0 ? 'No nodes yet' : groups.join('; ')
 }
 
-function summarizeSigners(conditions: readonly NodeCondition[]): string {
-  const phrases = [`${conditions.filter(isOnline).length} of ${formatCount(conditions.length, 'signer')} online`]
+function summarizeSigners(conditions: readonly NodeCondition[], noun: string): string {
+  const phrases = [`${conditions.filter(isOnline).length} of ${formatCount(conditions.length, noun)} online`]
   for (const problem of ['behind', 'unknown', 'unconnected', 'gone'] as const) {
     const count = conditions.filter((condition) => condition === problem).length
     if (count === 0) continue

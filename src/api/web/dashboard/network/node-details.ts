@@ -8,7 +8,13 @@ import { type Facts, createFactList } from '../ui/elements.ts'
 import { type SignerNames, formatSigner, shortenPeerId } from '../ui/format.ts'
 import { createSignerCell, createHtmlTable } from '../ui/html-table.ts'
 import { formatAge, formatDuration, formatTime } from '../ui/time-format.ts'
-import { describeCondition, formatPeerName, listConnectedPeers } from './node-condition.ts'
+import {
+  OUTDATED_LABEL,
+  describeCondition,
+  formatPeerName,
+  getSignerNoun,
+  listConnectedPeers,
+} from './node-condition.ts'
 
 const CONNECTION_LABELS = {
   direct: 'direct',
@@ -43,14 +49,14 @@ export function getNodeFacts({ node, receivedAtMs }: NodeSnapshot, state: PageSt
   const { signer, connection, uptimeMs, clockOffsetMs, outbox: unwrittenRowCount, lastCommittedTime, peers } = node
   const isSelf = signer === network?.self
   const elapsedMs = nowMs - receivedAtMs
-  const condition = describeCondition(node)
+  const condition = state.connection === 'lost' ? OUTDATED_LABEL : describeCondition(node)
   // `listed` is true if the node's address is on the network's list of signers.
   const signerLabel = node.listed ? signer : `${signer} (an observer, not one of the signers)`
   return {
     Status: isSelf ? `${condition}, this node` : condition,
     Connection: connection ? CONNECTION_LABELS[connection] : null,
     Name: network?.names[signer] ?? null,
-    Signer: signerLabel,
+    [getSignerNoun(state) === 'signer' ? 'Signer' : 'Address']: signerLabel,
     'Peer id': node.peerId,
     Software: node.agent,
     'Last seen': isSelf ? null : formatAge(node.heardAgoMs + elapsedMs),

@@ -10,8 +10,10 @@ import {
   CONDITION_LABELS,
   NOT_SIGNING_LABEL,
   type NodeCondition,
+  OUTDATED_LABEL,
   describeCondition,
   getNodeCondition,
+  getSignerNoun,
   isUpToDate,
   listConnectedPeers,
 } from './node-condition.ts'
@@ -52,7 +54,12 @@ export function drawNodeTable(state: PageState, network: Network, openNode: Open
     [`Latest price (${formatTimeZone(state.nowMs)})`]: 'number from-laptop',
     Uptime: 'number from-tablet',
   }
-  return createHtmlTable('nodes', columns, rows)
+  return createHtmlTable('nodes', columns, state.connection === 'lost' ? rows.map(toOutdatedRow) : rows)
+}
+
+/** Keeps only a node's name and role. */
+function toOutdatedRow({ key, cells: [name, role] }: HtmlRow): HtmlRow {
+  return { key, cells: [name, role, OUTDATED_LABEL, ''], state: 'unknown' }
 }
 
 /** The row of a signer from which no status message has arrived, so that there are no details to show. */
@@ -67,7 +74,7 @@ function toNodeRow(snapshot: NodeSnapshot, condition: NodeCondition, state: Page
   const isConnected = condition !== 'unconnected' && condition !== 'gone'
 
   // `listed` is true if the node's address is on the network's list of signers.
-  let role = node.listed ? 'signer' : 'observer'
+  let role = node.listed ? getSignerNoun(state) : 'observer'
   if (node.signer === state.network?.self) role = 'this node'
 
   let status = CONDITION_LABELS[condition]

@@ -24,6 +24,7 @@ export const CHECK_LABELS = {
   invalid: '✕ invalid',
   waiting: 'verifying…',
   unverifiable: 'no proof',
+  unchecked: 'not checked',
 } as const
 
 /** How many rows the "Show older prices" button adds. */

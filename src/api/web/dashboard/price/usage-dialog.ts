@@ -1,3 +1,5 @@
+import { type Result, isErr } from '../../../../lib/result.ts'
+import { withPin } from '../../site/pin.ts'
 import { fetchJson } from '../state/api-client.ts'
 import type { Network } from '../state/api-types.ts'
 import { type Content, el, toNodes } from '../ui/dom.ts'
@@ -12,10 +14,15 @@ type Programs = Readonly<Record<string, string>>
 type Tabs = Readonly<Record<string, Content>>
 
 const TRUST_HINT =
-  'The client verifies the signatures. Both the package and the signers come from this node, so use one that you trust.'
+  'The client verifies the signatures. The package comes from this node, and so do the signers unless you have pinned them, so use a node that you trust.'
 
-/** Loads the content of the "Use this price" dialog: examples that read prices from this node, one language at a time. */
-export async function loadUsageExamples(network: Network, pair: string): Promise<Content> {
+/**
+ * Loads the content of the "Use this price" dialog: examples that read prices from this node, one language at a time.
+ *
+ * @param network - the network with the signers to trust, or the reason why the reader's pin doesn't confirm it
+ */
+export async function loadUsageExamples(network: Result<Network>, pair: string): Promise<Content> {
+  if (isErr(network)) return createParagraph(network.error)
   const target = { nodeUrl: new URL('.', location.href).href, network, pair }
   const programs = await fetchJson<Programs>('/examples.json')
   const { pin } = network
@@ -32,7 +39,7 @@ export async function loadUsageExamples(network: Network, pair: string): Promise
       'p',
       { class: 'soft' },
       'Prices are exact decimals, so avoid floating-point numbers. For all routes, events and proof formats, see the ',
-      el('a', { href: 'docs' }, 'API reference'),
+      el('a', { href: withPin('docs') }, 'API reference'),
       '.',
     ),
   ]

@@ -1,4 +1,10 @@
-import { CONDITION_LABELS, NOT_SIGNING_LABEL, type NodeCondition, isUpToDate } from '../network/node-condition.ts'
+import {
+  CONDITION_LABELS,
+  NOT_SIGNING_LABEL,
+  type NodeCondition,
+  OUTDATED_LABEL,
+  isUpToDate,
+} from '../network/node-condition.ts'
 import { DEFAULT_TABLE_ROWS, type Page, type PageState } from '../state/page-state.ts'
 import { el } from '../ui/dom.ts'
 import { type HtmlRow, createSection, createSignerCell, createHtmlTable } from '../ui/html-table.ts'
@@ -30,6 +36,7 @@ export function drawSignerTable(page: Page): HTMLElement {
 }
 
 function toSignerSummary(state: PageState, address: string, condition: NodeCondition): SignerSummary {
+  if (state.connection === 'lost') return { address, condition: 'unknown', status: OUTDATED_LABEL }
   // A signer that is online but not signing gets the same warning color as a lagging signer.
   if (isUpToDate(condition) && isNotSigning(state, address)) {
     return { address, condition: 'behind', status: NOT_SIGNING_LABEL }

@@ -1,6 +1,5 @@
-import { type Err, type Result, isErr } from '../../../../lib/result.ts'
+import type { Err } from '../../../../lib/result.ts'
 import { TIME_FORMAT_HINT, parseTime } from '../../../../lib/time.ts'
-import { type Hex, isHash } from '../../../../protocol/hex.ts'
 import { type RangeId, type TimeWindow, getTimeRange } from '../chart/chart-data.ts'
 import { SECOND_MS } from '../ui/time-format.ts'
 
@@ -12,16 +11,13 @@ export interface PageLink {
   readonly window: TimeWindow | undefined
   /** The time whose price is shown in the dialog, from the parameter `at`. */
   readonly atMs: number | undefined
-  /** The fingerprint (hash) of a signed list of members that the user trusts. If it is set, prices are verified against that list. */
-  readonly pin: string | null
 }
 
 /** Changes to the URL's query parameters. Null removes a parameter. */
 export type LinkChanges = Readonly<Partial<Record<'pair' | 'range' | 'at' | 'from' | 'to', string | null>>>
 
-/** Invalid values from the URL are truncated to these lengths in error messages. */
+/** Invalid values from the URL are truncated to this length in error messages. */
 const MAX_QUOTED_VALUE_LENGTH = 40
-const MAX_QUOTED_FINGERPRINT_LENGTH = 80
 
 /** Parses the URL's query string. Invalid times are ignored here, and {@link validatePageLink} reports them. */
 export function parsePageLink(search = location.search): PageLink {
@@ -34,7 +30,6 @@ export function parsePageLink(search = location.search): PageLink {
     range: getTimeRange(query.get('range')).id,
     window: hasWindow ? { fromMs, toMs } : undefined,
     atMs: parseTimeParameter(query.get('at')),
-    pin: query.get('pin'),
   }
 }
 
@@ -94,38 +89,10 @@ export function choosePair(
   return pairs[0] ?? null
 }
 
-/**
- * Parses the network fingerprint in a link. An invalid fingerprint must not be treated like a missing one, because the page
- * would then fall back to trusting its node.
- *
- * @param text - null if the link has no fingerprint, in which case the result is null too
- */
-export function parseLinkFingerprint(text: string | null): Result<Hex | null> {
-  if (text === null) return null
-  const fingerprint = text.toLowerCase()
-  if (isHash(fingerprint)) return fingerprint
-  return {
-    error:
-      'The link to this page has an invalid network fingerprint: ' +
-      `expected 0x followed by 64 hexadecimal digits, got ${describeInvalidFingerprint(text)}. ` +
-      'Copy the whole link again, or ask its sender for a new one',
-  }
-}
-
-function describeInvalidFingerprint(text: string): string {
-  if (text === '') return 'nothing'
-  const digits = /^0x(?<digits>[0-9a-f]*)$/.exec(text.toLowerCase())?.groups?.['digits']
-  if (digits !== undefined) return `${digits.length} digits`
-  return `"${text.slice(0, MAX_QUOTED_FINGERPRINT_LENGTH)}"`
-}
-
 /** Validates the URL's query string. The error is a complete message for the user. */
 export function validatePageLink(search: string, pairs: readonly string[]): Err | undefined {
   const query = new URLSearchParams(search)
-  const { pair, atMs, window, pin } = parsePageLink(search)
-
-  const fingerprint = parseLinkFingerprint(pin)
-  if (isErr(fingerprint)) return { error: `No price can be verified. ${fingerprint.error}.` }
+  const { pair, atMs, window } = parsePageLink(search)
 
   if (query.has('at') && atMs === undefined) {
     const value = query.get('at')?.slice(0, MAX_QUOTED_VALUE_LENGTH)

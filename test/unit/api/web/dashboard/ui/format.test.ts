@@ -105,11 +105,8 @@ describe('a link to the page', () => {
     }
   })
 
-  it('is reported as invalid if it has an unknown pair or a malformed fingerprint', () => {
+  it('is reported as invalid if it has an unknown pair', () => {
     assert.match(validatePageLink('?pair=DOGE-USD', pairs)?.error ?? '', /DOGE-USD.* ETH-USD, BTC-USD\.$/)
-    for (const pin of ['', '0x12', `0x${'ab'.repeat(32)}.`]) {
-      assert.match(validatePageLink(`?pin=${pin}`, pairs)?.error ?? '', /invalid network fingerprint/, pin)
-    }
   })
 })
 

@@ -225,18 +225,32 @@ describe('network versions that the dashboard verifies against a pinned version'
   const versions = [first, second, other].map(toSignedVersionJson)
 
   it('are limited in number, so that a node cannot keep the browser busy', () => {
-    const { verifiedVersions } = unwrap(computePinnedRules({ ...createExcessSuccessors(), knownVersions: [] }))
+    const { verifiedVersions } = unwrap(
+      computePinnedRules({ network: sample.describe(), ...createExcessSuccessors(), knownVersions: [] }),
+    )
     assert.equal(verifiedVersions.length, 1)
   })
 
   it('are rejected if they conflict, unless this browser has already verified one of them', () => {
-    const refused = computePinnedRules({ pin: first.id, versions, knownVersions: [] })
+    const refused = computePinnedRules({ network: sample.describe(), pin: first.id, versions, knownVersions: [] })
     assert.ok(isErr(refused))
-    assert.match(refused.error, /invalid network versions: .* newer version/)
+    assert.match(refused.error, /contradict .* newer version/)
 
-    const before = unwrap(computePinnedRules({ pin: first.id, versions: versions.slice(0, 2), knownVersions: [] }))
+    const before = unwrap(
+      computePinnedRules({
+        network: sample.describe(),
+        pin: first.id,
+        versions: versions.slice(0, 2),
+        knownVersions: [],
+      }),
+    )
     const { getRules, verifiedVersions } = unwrap(
-      computePinnedRules({ pin: first.id, versions, knownVersions: before.verifiedVersions }),
+      computePinnedRules({
+        network: sample.describe(),
+        pin: first.id,
+        versions,
+        knownVersions: before.verifiedVersions,
+      }),
     )
     assert.deepEqual(verifiedVersions, before.verifiedVersions)
     assert.equal(getRules(10 as Round).minimumSigners, 3)
