@@ -65,7 +65,9 @@ describe('gossip-price backup', { timeout: TIMEOUT_MS }, () => {
     assert.equal((await runProcess(['backup', 'node.tar'], { directory, env })).exitCode, 1)
     assert.ok((await readFile(join(directory, 'node.tar'))).includes('./signing-key.json'))
     for (const file of ['node.tar', '-']) {
-      assert.equal((await runProcess(['backup', '--without-database', file], { directory, env })).exitCode, 0)
+      // Cron would mail a warning every day.
+      const { exitCode, stderr } = await runProcess(['backup', '--without-database', file], { directory, env })
+      assert.deepEqual({ exitCode, stderr }, { exitCode: 0, stderr: '' })
     }
   })
 
