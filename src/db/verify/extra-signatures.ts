@@ -1,4 +1,4 @@
-// A node without GP_SIGNERS co-signs every price. If it shares the signers' database, the rows that it writes have its signature too.
+// A node with GP_SIGNERS=anyone co-signs every price. If it shares the signers' database, the rows that it writes have its signature too.
 
 import type { Logger } from '../../lib/logger.ts'
 import { formatList } from '../../lib/text.ts'
