@@ -5,6 +5,8 @@ export const NETWORK = 'gossip-price'
 
 /** Reads the queries in sql/queries.sql. Each is named after the first words of the comment above it. */
 export function readDocumentedQueries(): readonly { readonly name: string; readonly sql: string }[] {
-  const matches = readRepositoryFile('sql/queries.sql').matchAll(/^-- (?<name>[^,:\n]*).*\n(?<sql>[^;\n][^;]*);/gm)
+  const matches = readRepositoryFile('sql/queries.sql').matchAll(
+    /^-- (?<name>[^,:\n]*).*\n(?:--.*\n)*(?<sql>[^-;\n][^;]*);/gm,
+  )
   return Array.from(matches, ({ groups }) => ({ name: groups?.['name'] ?? '', sql: groups?.['sql'] ?? '' }))
 }
