@@ -32,6 +32,8 @@ class LargeResponses(BaseHTTPRequestHandler):
             self.send_until_closed()
         elif self.path == "/loop":
             self.start_response(302, {"Location": "loop"})
+        elif self.path.startswith("/redirect-to?"):
+            self.start_response(302, {"Location": self.path.partition("?")[2]})
         else:
             self.start_response(200, {})
             self.send_until_closed()
@@ -87,6 +89,11 @@ class FloodingNodeTest(unittest.TestCase):
     def test_gives_up_on_endless_redirects(self) -> None:
         with self.assertRaisesRegex(NodeError, "HTTP 302"):
             self.request("/loop")
+
+    def test_reports_a_redirect_to_an_invalid_url_as_a_problem_of_the_node(self) -> None:
+        for location in ("http://[", "http://127.0.0.1:port/", "http://empty..label/", "other:path"):
+            with self.subTest(location), self.assertRaises(NodeError):
+                self.request(f"/redirect-to?{location}")
 
     def test_repeated_events_cause_a_burst_of_polls_and_then_four_per_second(self) -> None:
         nodes = Nodes()
