@@ -48,6 +48,14 @@ describe('an honest response', () => {
     assert.deepEqual(await requestJson('http://node/', respondWith(new Response(body))), ['€'])
   })
 
+  it('can be read without TextDecoder, as in Jest with jsdom', async (t) => {
+    const limits = respondWith(new Response('[1]'))
+    const original = TextDecoder
+    Object.assign(globalThis, { TextDecoder: undefined })
+    t.after(() => Object.assign(globalThis, { TextDecoder: original }))
+    assert.deepEqual(await requestJson('http://node/', limits), [1])
+  })
+
   it('can come from a fetch without streams', async () => {
     assert.deepEqual(await requestJson('http://node/', respondWith({ ok: true, text: async () => '[1]' })), [1])
   })
