@@ -121,8 +121,8 @@ function createSignerList(entries: Entries): string {
 }
 
 /**
- * Returns the Secret's list with each pod's name as a comment, except on lines that already have one. The Secret itself gets no
- * comments, because release 1.3 could not read them after a rollback.
+ * Returns the Secret's list with each pod's name as a comment, except on lines that already have one. The Secret itself stays
+ * as it is.
  */
 function createNamedSignerList(entries: Entries): string {
   const keystores = [...entries].filter(([file]) => /^signer-\d+\.json$/.test(file))
