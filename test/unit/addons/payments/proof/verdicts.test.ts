@@ -80,6 +80,7 @@ describe('the verdict on an edited table', () => {
         'a new column of remarks': addColumn(text, 'Audit', 'seen'),
         'a more precise amount': text.replace(',1.2,', ',1.20,'),
         'correct totals': `${text},Total,104.9,,,,${total},,,${converted?.total}`,
+        'a label next to the correct total': `${text},,,,,Total,${total}`,
         'an unambiguous date': text.replace('01/04/2025', '2025-04-01'),
       },
       'not proven': {
@@ -88,6 +89,7 @@ describe('the verdict on an edited table', () => {
         'a rate with a thousands separator': text.replace(',1.125,', ',"1,125",'),
         'a unit': text.replace(',1.2,', ',1.2 BTC,'),
         'a time zone': text.replace('10:05:12', '10:05:12 EST'),
+        'a time zone in parentheses': text.replace('10:05:12', '10:05:12 (New York)'),
         'seconds set to zero': text.replace('10:05:12', '10:05:00'),
         'the currency in the headers': text.replaceAll('USD', 'GBP'),
         'the asset in the header': text.replace(',ETH,', ',BTC,'),
@@ -104,6 +106,11 @@ describe('the verdict on an edited table', () => {
         'a false total in a column of names': `${text},Total 999,,,,,${total}`,
         'a false total amount next to the right value': `${text},Total,999,,,,${total}`,
         'a price in a row without one': text.replace('failed,,', 'failed,,999'),
+        'a value as the code of a row without one': text.replace('failed,', 'failed,999'),
+        'a value as the reason of a row without one': text.replace('says failed', 'paid 999 USD'),
+        'a false total in the column of price ids': `${text},,,,,,,,Total 999`,
+        'a footnote in the column of price ids': `${text},,,,,,,,in thousands`,
+        'a footnote in the column of prices': `${text},,,,,Values in GBP`,
       },
       invalid: {
         'an amount': text.replace(',1.2,', ',12,'),
