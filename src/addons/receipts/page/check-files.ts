@@ -4,7 +4,7 @@ import { createBrowserTimeSlice } from '../../../lib/time-slices.ts'
 import type { PriceList } from '../../../protocol/proofs/price-list.ts'
 import type { TimestampVerifierOptions } from '../../../protocol/timestamps/verify-timestamps.ts'
 import type { NamedBytes } from '../../payments/files/open-spreadsheet.ts'
-import type { SheetComparison } from '../../payments/proof/compare-sheets.ts'
+import { type SheetComparison, reportDamagedProof } from '../../payments/proof/compare-sheets.ts'
 import { matchSheets } from '../../payments/proof/match-sheets.ts'
 import { type FileResult, checkFile } from '../check-file.ts'
 import { type FoundRecord, findConflictingRecords, locateRecords } from '../conflicting-records.ts'
@@ -101,7 +101,8 @@ export class CheckSession {
       if (isCheckedProof(file)) {
         const paymentList = getPaymentsList(file)
         const conflict = findConflictingRecord(recordsByProof.get(file) ?? [], conflicts)
-        results.push({ ...file, comparison: paymentList && comparisons.get(paymentList), conflict })
+        const comparison = paymentList && (comparisons.get(paymentList) ?? reportDamagedProof(paymentList))
+        results.push({ ...file, comparison, conflict })
         continue
       }
 

@@ -3,7 +3,7 @@ import { type TestContext, describe, it } from 'node:test'
 import { type CellValue, readXlsx, writeXlsx } from 'hucre/xlsx'
 import type { NamedBytes } from '../../../../../src/addons/payments/files/open-spreadsheet.ts'
 import type { Answers } from '../../../../../src/addons/payments/mapping/questions.ts'
-import { compareSheets } from '../../../../../src/addons/payments/proof/compare-sheets.ts'
+import { compareSheets, reportDamagedProof } from '../../../../../src/addons/payments/proof/compare-sheets.ts'
 import { dropReplacedSheets, matchSheets } from '../../../../../src/addons/payments/proof/match-sheets.ts'
 import { openPayments, valueFiles } from '../../../../../src/addons/payments/value-files.ts'
 import type { PriceOptions } from '../../../../../src/client/client.d.ts'
@@ -160,8 +160,20 @@ describe('the verdict on an edited table', () => {
 
   it('blames the proof if its list of payments is damaged', async (t) => {
     const { text, list } = await value(t, [TABLE], { dates: 'day-first' })
-    for (const damage of [{ payments: list.payments?.slice(4) }, { payments: undefined }, { ledger: 'AAAA' }]) {
+    const damages = [
+      { payments: list.payments?.slice(4) },
+      { payments: undefined },
+      { ledger: 'AAAA' },
+      { payments: 'AAAA', ledger: 'AAAA' },
+      { payments: undefined, ledger: undefined },
+      { payments: undefined, checksum: undefined },
+      { payments: 'AA A', ledger: 'AAA', checksum: undefined },
+    ]
+    assert.equal(reportDamagedProof(list), undefined)
+    assert.equal(reportDamagedProof({ ...list, checksum: undefined }), undefined)
+    for (const damage of damages) {
       const damaged = { ...list, ...damage }
+      assert.match(reportDamagedProof(damaged)?.doubt ?? '', /proof/)
       const { comparisons, unmatched } = await matchSheets(toFiles([text]), [damaged])
       assert.match(comparisons.get(damaged)?.doubt ?? '', /proof/)
       assert.deepEqual(unmatched, [])
@@ -184,6 +196,26 @@ describe('an untouched table', () => {
     const { isRight, sentence } = await compareSheets(toFiles([text]), list)
     assert.deepEqual([isRight, /row 3 .*1\.125.* row 4 /.test(sentence)], [true, true])
     assert.equal(await getVerdict(text.replace('amount set to 1.125', ''), list), 'invalid')
+  })
+
+  it('matches even if it has neither a header nor a valued row', async (t) => {
+    const [ether, tokens] = ['ETH', 'USDC'].map((asset) => [
+      ['2025-04-01T10:05Z', 2, asset],
+      ['2025-04-01T11:05Z', 3, asset],
+    ]) as [CellValue[][], CellValue[][]]
+    const { tables, list } = await value(t, [ether.join('\n'), tokens.join('\n')])
+    const { comparisons, unmatched } = await matchSheets(toFiles(tables), [list])
+    assert.deepEqual([comparisons.get(list)?.isRight, unmatched], [true, []])
+
+    const edited = tables.map((table) => Buffer.from(table).toString().replace(',3,USDC', ',4,USDC'))
+    assert.ok((await compareSheets(toFiles(edited), list)).rows.some(({ state }) => state === 'changed'))
+
+    const sheets = [
+      { name: 'Ether', rows: ether },
+      { name: 'Tokens', rows: tokens },
+    ]
+    const workbook = await value(t, [await writeXlsx({ sheets })])
+    assert.equal(await getVerdict(workbook.bytes, workbook.list), 'matches')
   })
 
   it('is matched with its proof even if it has no valued row', async (t) => {
