@@ -108,6 +108,10 @@ describe('an ambiguous word', () => {
   const cases: Readonly<Record<string, readonly [table: string, answers: readonly string[]]>> = {
     'next to an amount': ['Time,ETH\n@1,2\n@2,refund 0.1 ETH', ['3=in']],
     'in the header of a yes-or-no column': ['Time,ETH,Refund?\n@1,2,no\n@2,0.1,yes', ['out=in']],
+    'as both the type and the amount, but only one': [
+      'Time,Type,ETH\n@1,deposit,2\n@2,refund,refund 0.1 ETH',
+      ['refund=in'],
+    ],
     'as the only type': ['Time,Type,ETH\n@1,Verkauf,2', ['verkauf=in']],
     'that a clear column confirms': ['Time,Type,Direction,ETH\n@1,buy,in,2\n@2,sell,out,0.1', []],
     'in a table with signs': ['Time,Type,ETH\n@1,buy,2\n@2,sell,-0.1', []],
@@ -124,6 +128,27 @@ describe('an ambiguous word', () => {
       )
     })
   }
+
+  const refund = 'Time,ETH\n@1,2\n@2,refund 0.1 ETH'
+
+  it('next to an amount keeps its usual direction with a mapping that has no answers, like those of release 1.19', async () => {
+    const mapping = await saveMapping('Time,ETH\n@1,2')
+    assert.equal(await readOutcomes(refund, { mapping }), '2, -0.1')
+    const [file] = await readTable(refund, { mapping })
+    assert.match(file?.sheets[0]?.cautions.join() ?? '', /--row 3=in/)
+  })
+
+  it('next to an amount still causes a question if the mapping left it open, or answered it for another row', async () => {
+    const { partialMapping } = await readTable(refund).then(
+      () => assert.fail(),
+      (error: QuestionError) => error,
+    )
+    assert.equal((await readQuestions(refund, { mapping: partialMapping ?? '' }))[0]?.option, 'row')
+
+    const mapping = await saveMapping(refund, { row: ['3=in'] })
+    assert.equal(await readOutcomes(refund, { mapping }), '2, 0.1')
+    assert.equal((await readQuestions('Time,ETH\n@3,refund 0.2 ETH', { mapping }))[0]?.option, 'row')
+  })
 })
 
 describe('an offered answer', () => {
