@@ -79,6 +79,7 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
 
     const first = await openPeer(t, `${node1.httpUrl}/peer`)
     await first.getByText('✓ Signed by').waitFor()
+    await first.locator('#announcer', { hasText: 'ETH-USD' }).waitFor({ state: 'attached' })
     await nextPrice(first)
     const { pin } = (await (await fetch(`${node2.httpUrl}/v1/network`)).json()) as { readonly pin: string }
     // The table shows only the newest rounds, so no new rounds may be added until the second page has caught up.
@@ -149,6 +150,12 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
       await first.locator('#newest[data-state=lost]').waitFor()
       assert.deepEqual(await readRoundTimes(first), times)
       assert.deepEqual(await findAccessibilityProblems(first), [])
+    })
+
+    await t.test("don't announce an old price to screen readers", async () => {
+      await first.reload()
+      await first.locator('#newest[data-state=lost]').waitFor()
+      assert.equal(await first.locator('#announcer').textContent(), '')
     })
   })
 })

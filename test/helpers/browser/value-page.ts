@@ -5,6 +5,7 @@ import type { BrowserContextOptions, Page } from 'playwright-core'
 import { loadAssets } from '../../../src/api/web/assets.ts'
 import { openBrowser } from './chromium.ts'
 import { defer } from '../defer.ts'
+import { TIMEOUT_MS } from '../until.ts'
 import { createArchiveFiles, createSampleDays } from '../db/verify/sample-archive.ts'
 import { alice, bob, carol } from '../protocol/statements.ts'
 
@@ -47,6 +48,7 @@ export async function openPhone(t: TestContext, url: string, options: BrowserCon
   const browser = await openBrowser()
   const context = await browser.newContext({ viewport: { width: 390, height: 800 }, acceptDownloads: true, ...options })
   defer(t, () => context.close())
+  context.setDefaultTimeout(TIMEOUT_MS)
   const page = await context.newPage()
   await page.goto(url)
   return page
