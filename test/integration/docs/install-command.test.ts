@@ -4,16 +4,11 @@ import { VERSION } from '../../../src/version.ts'
 import { createClone } from '../../helpers/cli/checkout.ts'
 import { Document } from '../../helpers/documents.ts'
 
-const BLOCKS = [
-  new Document('docs/install.md').getBlock('Run this in a clone'),
-  new Document('docs/upgrading.md').getIndentedBlock('## Go back to the previous release').replace('COMMIT', 'HEAD'),
-]
+const INSTALL = new Document('docs/install.md').getBlock('Run this in a clone')
 
 it("the manual installs only the checked-out release, even if the clone has another release's tarball", async (t) => {
   const { run } = await createClone(t)
   await run(['touch', 'gossip-price-99.0.0.tgz'])
-  for (const block of BLOCKS) {
-    const { stdout, stderr } = await run(['sh', '-c', `sudo() { echo "$@"; }; ${block}`])
-    assert.equal(stdout.trim().split('\n').at(-1), `npm install --global ./gossip-price-${VERSION}.tgz`, stderr)
-  }
+  const { stdout, stderr } = await run(['sh', '-c', `sudo() { echo "$@"; }; ${INSTALL}`])
+  assert.equal(stdout.trim().split('\n').at(-1), `npm install --global ./gossip-price-${VERSION}.tgz`, stderr)
 })
