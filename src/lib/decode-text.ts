@@ -20,6 +20,12 @@ export class TextFileError extends CodedError<'not-text'> {
   }
 }
 
+export class FileTooLargeError extends TextFileError {
+  constructor(file: string, maxSizeMb: number) {
+    super(file, `it is larger than ${maxSizeMb} MB: specify a smaller text file`)
+  }
+}
+
 /**
  * Decodes UTF-8, or UTF-16 with a byte-order mark as Notepad and PowerShell write it. Line endings are converted to `\n`, and
  * byte-order marks are removed.
@@ -86,9 +92,7 @@ function normalizeText(text: string): string {
   return text.replace(/\r\n?/g, '\n').replace(/^\uFEFF+/gm, '')
 }
 
-/** @throws {TextFileError} if the file is too large to be read */
+/** @throws {FileTooLargeError} if the file is too large to be read */
 export function assertSizeWithinLimit(sizeBytes: number, file: string, maxSizeMb = DEFAULT_MAX_SIZE_MB): void {
-  if (sizeBytes > maxSizeMb * 2 ** 20) {
-    throw new TextFileError(file, `it is larger than ${maxSizeMb} MB: specify a smaller text file`)
-  }
+  if (sizeBytes > maxSizeMb * 2 ** 20) throw new FileTooLargeError(file, maxSizeMb)
 }
