@@ -96,6 +96,8 @@ it(
     const env = {
       GP_DATABASEURL: containers.databaseUrl,
       GP_FETCHPRICEINTERVAL: String(FEED.intervalMs / 1_000),
+      // With a higher quorum, the rows would wait for the network versions of signers that aren't running.
+      GP_MINIMUMSIGNERCOUNT: '1',
       GP_NETWORK: FEED.network,
       GP_PAIRS: FEED.pairs.join(),
       GP_PRICEURL: 'http://127.0.0.1:9',
