@@ -29,6 +29,8 @@ const GROUPED_INTEGER: Readonly<Record<DecimalMark, RegExp>> = {
 }
 /** Matches the words that people put before an approximate number, such as `ca.`. */
 const APPROXIMATION_PREFIX = /^(?:~|≈|(?:ca|circa|about|approx|etwa|env)\b\.?) */i
+/** Matches each sign except an exponent's. An opening parenthesis counts as a minus sign. */
+const SIGN = /(?<!\dE)[+-]|\(/gi
 
 /**
  * Parses a number that may have thousands separators, a unit and an exponent. A minus sign or parentheses make it negative.
@@ -43,12 +45,22 @@ export function parseCellDecimal(cell: Cell | undefined, mark: DecimalMark): Dec
   const text = formatCell(cell)
   // Most cells are already in canonical form, and can skip the slower parser.
   if (mark === '.' && CANONICAL_NUMBER.test(text)) return { text, unit: '' }
-  return parseFormattedNumber(normalizeNumberText(text), mark)
+  return parseFormattedNumber(normalizeNumberText(text).replace(APPROXIMATION_PREFIX, ''), mark)
 }
 
 /** Parses a number whose decimal mark is unknown. A point takes precedence if both marks are possible. */
 export function parseAnyDecimal(cell: Cell | undefined): Decimal | undefined {
   return parseCellDecimal(cell, '.') ?? parseCellDecimal(cell, ',')
+}
+
+/**
+ * Whether a number is approximate, like `~5` and `5+`, or has several signs, like `--5`. The parser ignores that, but a
+ * reader doesn't.
+ */
+export function isVagueNumber(cell: Cell | undefined): boolean {
+  const text = normalizeNumberText(formatCell(cell))
+  const signCount = text.match(SIGN)?.length ?? 0
+  return APPROXIMATION_PREFIX.test(text) || text.endsWith('+') || signCount > 1
 }
 
 /** Rounds a workbook's number to the 15 digits that spreadsheets show, so that 0.30000000000000004 becomes 0.3. */
@@ -67,7 +79,7 @@ function normalizeNumberText(text: string): string {
   const unwrapped = text.replace(/^'|^="(?<content>.*)"$/, '$<content>')
   // Japanese accounting uses a triangle as its minus sign.
   const withAsciiMinus = unwrapped.replace(/[−‐–—▲△]/g, '-')
-  return withAsciiMinus.replace(/[’`´]/g, "'").replace(APPROXIMATION_PREFIX, '')
+  return withAsciiMinus.replace(/[’`´]/g, "'")
 }
 
 function parseFormattedNumber(text: string, mark: DecimalMark): Decimal | undefined {

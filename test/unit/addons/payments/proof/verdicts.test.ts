@@ -126,6 +126,22 @@ describe('the verdict on an edited table', () => {
     }
   })
 
+  it('is not proven if a number has become approximate or exact, or has got a second sign', async (t) => {
+    const table = 'Time,ETH\n2025-04-01T10:05Z,5.17\n2025-04-01T11:05Z,-0.25\n2025-04-01T12:05Z,ca. 2.5\n'
+    const { text, list } = await value(t, [table])
+    const edit = (from: string, to: string) => getVerdict(text.replace(`Z,${from},`, `Z,${to},`), list)
+
+    for (const amount of ['~5.17', 'about 5.17', '5.17+'])
+      assert.equal(await edit('5.17', amount), 'not proven', amount)
+    for (const amount of ['--0.25', '-0.25-', '+-0.25', '(-0.25)', '−−0.25'])
+      assert.equal(await edit('-0.25', amount), 'not proven', amount)
+    assert.equal(await edit('ca. 2.5', '2.5'), 'not proven')
+
+    // The last one leaves the sheet without a common decimal mark.
+    for (const amount of ['(0.25)', '0.25-', '−0.25', '-2.5E-01', '"-0,25"'])
+      assert.equal(await edit('-0.25', amount), 'matches', amount)
+  })
+
   it('is not proven if the sheets or rows of a workbook were rearranged', async (t) => {
     const original = [
       { name: 'Shop', rows: createRows(1) },
