@@ -91,7 +91,7 @@ describe('the verdict on an edited table', () => {
         'a time zone': text.replace('10:05:12', '10:05:12 EST'),
         'a time zone in parentheses': text.replace('10:05:12', '10:05:12 (New York)'),
         'seconds set to zero': text.replace('10:05:12', '10:05:00'),
-        'the currency in the headers': text.replaceAll('USD', 'GBP'),
+        'the currency in the headers': text.replace(/\bUSD\b/g, 'GBP'),
         'the asset in the header': text.replace(',ETH,', ',BTC,'),
         'the header of the codes': text.replace('Proof code', 'Prüfcode'),
         'another header': text.replace(',Name,', ',Refunded to,'),
