@@ -14,7 +14,7 @@ export async function measureVerify(workbench: Workbench): Promise<Measurement[]
   for (const version of workbench.versions) {
     const url = await workbench.createDatabase(version)
     await insertSignedRows(url, { signers: SIGNERS, rounds: ROUNDS, untilMs: OBSERVED_AT })
-    const args = ['verify', '--database', url, '--signers', 'anyone']
+    const args = ['verify', '--database', url, '--signers', SIGNERS.map(({ address }) => address).join()]
     // No row is from the year 2100, so this run verifies nothing, and measures only the cost of starting the command.
     const startupCpuMs = await runCommand(version, [...args, '--from', '2100-01-01'])
     const totalCpuMs = await runCommand(version, args)
