@@ -11,7 +11,7 @@ const BLOCK_MS = 200
 const NEWEST_BLOCK = 50_000_000
 
 /** Starts to read a day of Base's blocks, from an endpoint that serves events for at most `maxBlocks` per request. */
-function startReader(maxBlocks: number) {
+function startReader(endpoint: { maxBlocks: number; isDown?: boolean }) {
   const clock = new ManualClock({ wallMs: OBSERVED_AT })
   class LimitedChain extends Chain {
     override async call(method: string, parameter: unknown): Promise<unknown> {
@@ -20,7 +20,8 @@ function startReader(maxBlocks: number) {
         return { timestamp: `0x${Math.floor(timeMs / 1_000).toString(16)}` }
       }
       const { fromBlock, toBlock } = parameter as Record<string, string>
-      if (Number(toBlock) - Number(fromBlock) >= maxBlocks) throw new ChainError('the range is too large')
+      if (endpoint.isDown === true) throw new ChainError('HTTP 503', { isTemporary: true })
+      if (Number(toBlock) - Number(fromBlock) >= endpoint.maxBlocks) throw new ChainError('the range is too large')
       return []
     }
   }
@@ -38,12 +39,21 @@ function startReader(maxBlocks: number) {
 
 describe('the warning about unread events after a start on a fast chain', () => {
   it('advises no other endpoint if this one serves thousands of blocks, and ends by itself', async () => {
-    const getWarningAfter = startReader(5_000)
+    const getWarningAfter = startReader({ maxBlocks: 5_000 })
     assert.doesNotMatch((await getWarningAfter(10)) ?? assert.fail(), /--rpc|too large/)
     assert.equal(await getWarningAfter(80), undefined)
   })
 
   it('advises another endpoint if this one serves only a few blocks', async () => {
-    assert.match((await startReader(10)(10)) ?? '', /--rpc.*too large/)
+    assert.match((await startReader({ maxBlocks: 10 })(10)) ?? '', /--rpc.*too large/)
+  })
+
+  it('does not blame an outage on ranges that were refused over an hour ago', async () => {
+    const endpoint = { maxBlocks: 10, isDown: false }
+    const getWarningAfter = startReader(endpoint)
+    await getWarningAfter(10)
+    endpoint.isDown = true
+    const warning = (await getWarningAfter(70)) ?? assert.fail()
+    assert.deepEqual([warning.includes('HTTP 503'), warning.includes('--rpc')], [true, false])
   })
 })
