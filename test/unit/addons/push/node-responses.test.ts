@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import { describe, it } from 'node:test'
 import type { FeedOptions } from '../../../../src/addons/push/feed-options.ts'
 import { type FeedComponents, FeedState } from '../../../../src/addons/push/feed-state.ts'
-import { NodeRequestError, fetchPriceSigners, requestNode } from '../../../../src/addons/push/node-requests.ts'
+import { fetchPriceSigners, requestNode } from '../../../../src/addons/push/node-requests.ts'
 import { type PriceLookup, lookUpPrice } from '../../../../src/addons/push/signed-price-lookup.ts'
 import { toProvisionalFields } from '../../../../src/api/formats/price-json.ts'
 import { latestPrice } from '../../../../src/client/index.ts'
@@ -41,11 +41,6 @@ const LOOKUP: PriceLookup = {
 const WRONG_SIGNATURES = listSignatures(attest(statement({ proposer: bob.address }), alice, bob, dave).signatures)
 const MANY_WRONG_SIGNATURES = Array.from({ length: 200 }, () => WRONG_SIGNATURES).flat()
 
-async function respondWithOddId(_node: string, path: string): Promise<unknown> {
-  if (path.includes('proof=')) throw new NodeRequestError('http-error', 'unknown parameter', { status: 400 })
-  return { prices: [{ id: { toString: 1 } }] }
-}
-
 describe('a dishonest node', () => {
   it("can't make push verify more signatures than a price can have", async (t) => {
     const recover = t.mock.method(verificationCurve, 'recover')
@@ -66,8 +61,9 @@ describe('a dishonest node', () => {
     assert.equal(await lookUpPrice(async () => ({ prices: [{ proof: PROOF }] }), 'node', LOOKUP), 'signed')
   })
 
-  it("can't end the audit with an id that is not a string", async () => {
-    assert.equal(await lookUpPrice(respondWithOddId, 'node', LOOKUP), 'unknown')
+  it("can't end the audit with a malformed row", async () => {
+    const prices = [{ id: { toString: 1 } }]
+    assert.equal(await lookUpPrice(async () => ({ prices }), 'node', LOOKUP), 'unknown')
   })
 
   it("can't make push parse a huge response", async (t) => {
