@@ -42,6 +42,13 @@ describe('what the dashboard says about the network', { skip: WITHOUT_BROWSER },
     }
   })
 
+  it('shows prices if a load balancer passes its requests to a node of release 1.19', async (t) => {
+    const world = new SampleNetwork({ nodes: 4, rounds: 3 })
+    world.described = { waitingChanges: undefined } as never
+    const { page } = await openDashboard(t, { browser: await openBrowser(), world })
+    await page.locator('#proof[data-check=valid]').waitFor()
+  })
+
   it('counts nodes instead of signers on a bootstrap node without a list', async (t) => {
     const world = new SampleNetwork({ nodes: 4, rounds: 0, role: 'bootstrap' })
     world.described = { constants: null, pin: null, client: null }
