@@ -31,6 +31,7 @@ const GROUPED_INTEGER: Readonly<Record<DecimalMark, RegExp>> = {
 const APPROXIMATION_PREFIX = /^(?:~|≈|(?:ca|circa|about|approx|etwa|env)\b\.?) */i
 /** Matches each sign except an exponent's. An opening parenthesis counts as a minus sign. */
 const SIGN = /(?<!\dE)[+-]|\(/gi
+const TRAILING_PLUS = /\d[.,' ]*\+/
 
 /**
  * Parses a number that may have thousands separators, a unit and an exponent. A minus sign or parentheses make it negative.
@@ -60,7 +61,7 @@ export function parseAnyDecimal(cell: Cell | undefined): Decimal | undefined {
 export function isVagueNumber(cell: Cell | undefined): boolean {
   const text = normalizeNumberText(formatCell(cell))
   const signCount = text.match(SIGN)?.length ?? 0
-  return APPROXIMATION_PREFIX.test(text) || text.endsWith('+') || signCount > 1
+  return APPROXIMATION_PREFIX.test(text) || TRAILING_PLUS.test(text) || signCount > 1
 }
 
 /** Rounds a workbook's number to the 15 digits that spreadsheets show, so that 0.30000000000000004 becomes 0.3. */

@@ -127,7 +127,8 @@ describe('the verdict on an edited table', () => {
   })
 
   it('is not proven if a number has become approximate or exact, or has got a second sign', async (t) => {
-    const table = 'Time,ETH\n2025-04-01T10:05Z,5.17\n2025-04-01T11:05Z,-0.25\n2025-04-01T12:05Z,ca. 2.5\n'
+    const table =
+      'Time,ETH\n2025-04-01T10:05Z,5.17\n2025-04-01T11:05Z,-0.25\n2025-04-01T12:05Z,ca. 2.5\n2025-04-01T13:05Z,3.5 ETH\n'
     const { text, list } = await value(t, [table])
     const edit = (from: string, to: string) => getVerdict(text.replace(`Z,${from},`, `Z,${to},`), list)
 
@@ -136,6 +137,7 @@ describe('the verdict on an edited table', () => {
     for (const amount of ['--0.25', '-0.25-', '+-0.25', '(-0.25)', '−−0.25'])
       assert.equal(await edit('-0.25', amount), 'not proven', amount)
     assert.equal(await edit('ca. 2.5', '2.5'), 'not proven')
+    assert.equal(await edit('3.5 ETH', '3.5+ ETH'), 'not proven')
 
     // The last one leaves the sheet without a common decimal mark.
     for (const amount of ['(0.25)', '0.25-', '−0.25', '-2.5E-01', '"-0,25"'])
