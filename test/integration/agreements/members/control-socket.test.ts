@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { mkdir, stat, writeFile } from 'node:fs/promises'
 import { Server, createConnection, createServer } from 'node:net'
 import { join } from 'node:path'
+import { json } from 'node:stream/consumers'
 import { type TestContext, describe, it } from 'node:test'
 import { createControlClient, startControlServer } from '../../../../src/agreements/members/control-socket.ts'
 import { defer } from '../../../helpers/defer.ts'
@@ -56,6 +57,16 @@ describe("a node's control socket", () => {
     const { network, round, proposer, observedAt } = statement()
     const request = createControlClient(directory).getRowQuorum({ network, round, proposer, observedAt })
     await assert.rejects(request, /1\.19.*restart/)
+  })
+
+  it('refuses an unknown request from a later release, instead of taking it for an approval', async (t) => {
+    const directory = await temporaryDirectory(t)
+    const { control } = await serve(t, directory)
+    const socket = createConnection(join(directory, 'control.sock'))
+    socket.end(JSON.stringify({ method: 'preview', change: control.state.current }))
+
+    assert.deepEqual(Object.keys((await json(socket)) as object), ['error'])
+    assert.deepEqual(control.approved, [])
   })
 
   it('logs server errors, and keeps working afterwards', async (t) => {
