@@ -12,10 +12,19 @@ import { openPriceTable } from '../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../helpers/recorders.ts'
 import { runCli } from '../../helpers/cli/run-cli.ts'
 import { signDay } from '../../helpers/protocol/signed-days.ts'
-import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, round, testSigner } from '../../helpers/protocol/statements.ts'
+import {
+  INTERVAL_MS,
+  OBSERVED_AT,
+  alice,
+  bob,
+  carol,
+  dave,
+  round,
+  testSigner,
+} from '../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 import { TestControl, testMembership } from '../../helpers/agreements/members/test-membership.ts'
-import { TEST_CHAIN } from '../../helpers/agreements/members/version-chains.ts'
+import { TEST_CHAIN, firstVersion } from '../../helpers/agreements/members/version-chains.ts'
 
 const NETWORK = 'test-network'
 const STRANGERS = [testSigner(21), testSigner(22), testSigner(23)] as const
@@ -169,6 +178,48 @@ describe('gossip-price verify without trust flags', () => {
     const { verify } = await startLocalNode(t, new TestControl(STATIC_NETWORK))
     const named = await verify('--signers', [alice, bob, carol].map(({ address }) => address).join())
     assert.doesNotMatch(named.stdout, /local network/)
+  })
+})
+
+describe('gossip-price verify after a first signed change that has raised the quorum to 4', () => {
+  const { id, statement } = priceRow().attestation
+  const timing = { network: NETWORK, intervalMs: INTERVAL_MS }
+  const day = getDayOfRound(statement.round, timing)
+  const [from, before] = [getFirstRoundOfDay(day, timing), getFirstRoundOfDay(day + 1, timing)]
+
+  async function startChangedNode(t: TestContext, firstRound: number) {
+    const members = [alice, bob, carol, dave].map((signer) => [signer, ''] as const)
+    const first = firstVersion(members, { minimum: 4, firstRound: round(firstRound) })
+    const version = { id: first.id, number: 1, firstRound: round(firstRound) }
+    const node = await startLocalNode(t, new TestControl({ ...STATIC_NETWORK, state: 'agreed', version }))
+    await node.table.versions.saveVersions([first])
+    return { ...node, pin: first.id }
+  }
+
+  it('accepts a day that three have signed only if it is from before that change', async (t) => {
+    const rounds = [{ pair: statement.pair, round: statement.round, ids: [id] }]
+    for (const [firstRound, mismatchedDays] of [
+      [before + 1, 0],
+      [from, 1],
+    ] as const) {
+      const { table, verify } = await startChangedNode(t, firstRound)
+      await table.days.saveDay(signDay(day, rounds, { signers: [alice, bob, carol] }), { from, before })
+      const summary = JSON.parse((await verify('--json')).stdout)
+      assert.deepEqual([summary.localSigners.mismatchedDays, summary.true], [mismatchedDays, mismatchedDays === 0])
+    }
+  })
+
+  it('says with --pin that it has assumed the quorum of an earlier row, so that the row is not deleted', async (t) => {
+    for (const [firstRound, isAssumed] of [
+      [statement.round + 1, true],
+      [statement.round, false],
+    ] as const) {
+      const { verify, pin } = await startChangedNode(t, firstRound)
+      const { exitCode, stdout } = await verify('--pin', pin, '--json')
+      assert.equal(exitCode, 1)
+      assert.equal(stdout.includes('"thresholdAssumed":true'), isAssumed)
+      assert.equal((await verify('--pin', pin)).stdout.includes('--threshold'), isAssumed)
+    }
   })
 })
 

@@ -3,13 +3,15 @@ import { describe, it } from 'node:test'
 import { getSecp256k1 } from '../../../../src/core/keys/load-secp256k1.ts'
 import type { RowRange } from '../../../../src/db/verify/row-range.ts'
 import type { RowReader } from '../../../../src/db/verify/row-reader.ts'
-import { loadSignedRecords } from '../../../../src/db/verify/signed-records.ts'
+import { type RecordOptions, loadSignedRecords } from '../../../../src/db/verify/signed-records.ts'
 import { isErr } from '../../../../src/lib/result.ts'
 import { DAY_MS } from '../../../../src/lib/time.ts'
 import { type StoredDay, toStoredDayJson } from '../../../../src/protocol/days/day-json.ts'
 import { type DayNumber, getFirstRoundOfDay } from '../../../../src/protocol/days/day-record.ts'
+import { trustVersions } from '../../../../src/protocol/proofs/trust.ts'
+import { firstVersion } from '../../../helpers/agreements/members/version-chains.ts'
 import { signDay, signDayChain } from '../../../helpers/protocol/signed-days.ts'
-import { INTERVAL_MS, alice, bob, carol, round, testSigner } from '../../../helpers/protocol/statements.ts'
+import { INTERVAL_MS, alice, bob, carol, dave, round, testSigner } from '../../../helpers/protocol/statements.ts'
 
 const TIMING = { network: 'test-network', intervalMs: INTERVAL_MS }
 const DAYS = Array.from({ length: 20 }, (_, day) => day)
@@ -40,7 +42,7 @@ function padList(day: number): readonly StoredDay[] {
   return CHAIN.with(day, { ...getRecord(day), historyDays: [...getRecord(day).historyDays, 25 as DayNumber] })
 }
 
-async function load(table: readonly StoredDay[], range: RowRange = {}) {
+async function load(table: readonly StoredDay[], range: RowRange = {}, options: Partial<RecordOptions> = {}) {
   const readDays: number[] = []
   const source: RowReader['days'] = {
     listRecords: async () =>
@@ -61,7 +63,7 @@ async function load(table: readonly StoredDay[], range: RowRange = {}) {
     readRows: async () => [],
   }
   const expected = { signers: SIGNERS, minimumSigners: 3 }
-  const networks = await loadSignedRecords({ source, curve: getSecp256k1().curve, expected, range })
+  const networks = await loadSignedRecords({ source, curve: getSecp256k1().curve, expected, range, ...options })
   const records = networks?.[0] ?? assert.fail()
   const problems = [...new Set(records.problems.map(({ code, day }) => `${code} ${day}`))]
   return { records, readDays, problems }
@@ -95,6 +97,17 @@ describe('the records in an audit of a period', () => {
       assert.deepEqual((await load(damageDay(5), getPeriod(5))).problems, ['false-record 5'])
       assert.deepEqual((await load(damageDay(12), getPeriod(5))).problems, ['false-record 12'])
     }
+  })
+})
+
+describe('a record that three of four have signed, in a network whose first version has a quorum of 4', () => {
+  it('is accepted only on request, and only for a day that was signed before that version', async () => {
+    const members = [alice, bob, carol, dave].map((signer) => [signer, ''] as const)
+    const expected = trustVersions([firstVersion(members, { minimum: 4, firstRound: getFirstRoundOfDay(2, TIMING) })])
+    const table = CHAIN.slice(0, 2)
+
+    assert.deepEqual((await load(table, {}, { expected })).records.days, [])
+    assert.deepEqual((await load(table, {}, { expected, acceptsEarlierQuorums: true })).records.days, [0])
   })
 })
 
