@@ -58,6 +58,15 @@ async function restart(t: TestContext, ...starts: readonly Start[]) {
   return { past: results.at(-1) ?? assert.fail(), disk }
 }
 
+describe("the quorum of another network's row", () => {
+  it('is the one that this network had at the time, if the disk has no record of the other one', async (t) => {
+    const { past } = await restart(t, { at: 1_000, quorum: 3 }, { at: 2_000, quorum: 4 })
+    const getQuorumAt = (number: number) =>
+      past.getRowQuorum({ network: 'simulated', round: round(7), proposer: A, observedAt: number * INTERVAL_MS })
+    assert.deepEqual([getQuorumAt(500), getQuorumAt(3_000)], [3, 4])
+  })
+})
+
 describe('while fewer signers are listed than the quorum', () => {
   const signers = [A, `${B}@2000-`, `${C}@2000-`]
 
