@@ -221,6 +221,23 @@ describe('gossip-price verify after a first signed change that has raised the qu
       assert.equal((await verify('--pin', pin)).stdout.includes('--threshold'), isAssumed)
     }
   })
+
+  it('explains with --pin why an earlier day is rejected, and gives advice that works', async (t) => {
+    const { table, verify, pin } = await startChangedNode(t, before + 1)
+    const rounds = [{ pair: statement.pair, round: statement.round, ids: [id] }]
+    await table.days.saveDay(signDay(day, rounds, { signers: [alice, bob, carol] }), { from, before })
+    await table.write([priceRow({ observedAt: (before + 1) * INTERVAL_MS }, [alice, bob, carol, dave])])
+
+    const { stdout } = await verify('--pin', pin)
+    const time = /--to (\S+Z)/.exec(stdout)?.[1] ?? assert.fail(stdout)
+    const signers = [alice, bob, carol, dave].map(({ address }) => address).join()
+    assert.equal((await verify('--signers', signers, '--threshold', '3', '--to', time)).exitCode, 0)
+
+    const later = await verify('--pin', pin, '--from', time, '--json')
+    assert.match(later.stdout, /"falseRows":0,"dayFaults":1/)
+    assert.doesNotMatch(later.stdout, /thresholdAssumed/)
+    assert.match((await verify('--pin', pin, '--from', time)).stdout, /--threshold/)
+  })
 })
 
 describe('gossip-price verify on rows that an unlisted key has signed too', () => {

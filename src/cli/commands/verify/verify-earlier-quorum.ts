@@ -1,0 +1,43 @@
+/**
+ * A fingerprint doesn't tell which quorum a network had before its first signed version, so `verify --pin` assumes that version's
+ * quorum. These functions recognize and explain the findings that may be due to that assumption.
+ */
+import type { SignedRecords } from '../../../db/verify/signed-records.ts'
+import { type InvalidRow, hasOnlyTooFewSigners } from '../../../db/verify/validate-row.ts'
+import type { RawRow } from '../../../db/write/raw-row.ts'
+import { formatUtcTime } from '../../../lib/text.ts'
+import { ANCESTOR_DELAY_DAYS, getFirstRoundOfDay } from '../../../protocol/days/day-record.ts'
+import type { TrustSettings, TrustedVersions } from '../../../protocol/proofs/trust.ts'
+
+/** Returns whether a row from before the first version is invalid only because it has too few signatures. */
+export function hasEarlierRowBelowQuorum(
+  invalidRows: readonly InvalidRow[],
+  page: readonly RawRow[],
+  trusted: TrustSettings,
+): boolean {
+  const firstRound = getFirstSignedRound(trusted)
+  const places = new Set(invalidRows.filter(hasOnlyTooFewSigners).map(({ row }) => row.place))
+  return page.some(({ place, round }) => places.has(place) && Number(round) < firstRound)
+}
+
+/** Returns whether the record of a day was rejected, and was due before the first version. */
+export function hasEarlierRejectedDay(records: readonly SignedRecords[], trusted: TrustSettings): boolean {
+  const firstRound = getFirstSignedRound(trusted)
+  return records.some(({ problems, rules }) =>
+    problems.some(({ code, day }) => code === 'false-record' && getFirstRoundOfDay(day + 1, rules) < firstRound),
+  )
+}
+
+export function explainEarlierQuorum(trusted: TrustedVersions): string {
+  const time = formatUtcTime(getFirstSignedRound(trusted) * trusted.intervalMs)
+  return (
+    `rows and days before ${time} were checked against the quorum of the first signed change. If that change raised the quorum, ` +
+    `they may be genuine: check them with --to ${time}, and with the --signers and --threshold of that time. ` +
+    `To check only the later rows, add --from ${time}. A genuine day is reported until the signers confirm it, ${ANCESTOR_DELAY_DAYS} days later`
+  )
+}
+
+/** Without `--pin` this is 0, so that no round is earlier. */
+function getFirstSignedRound({ versions }: TrustSettings): number {
+  return versions?.[0]?.version.firstRound ?? 0
+}
