@@ -52,6 +52,16 @@ async function startLocalNode(t: TestContext, control: TestControl | undefined, 
   return { database, table, verify: (...args: string[]) => runCli(['verify', ...args], { directory }) }
 }
 
+/** A local node whose first signed version has four members, and needs all of them. */
+async function startChangedNode(t: TestContext, firstRound: number) {
+  const members = [alice, bob, carol, dave].map((signer) => [signer, ''] as const)
+  const first = firstVersion(members, { minimum: 4, firstRound: round(firstRound) })
+  const version = { id: first.id, number: 1, firstRound: round(firstRound) }
+  const node = await startLocalNode(t, new TestControl({ ...STATIC_NETWORK, state: 'agreed', version }))
+  await node.table.versions.saveVersions([first])
+  return { ...node, pin: first.id }
+}
+
 describe('gossip-price verify without trust flags', () => {
   it("compares signatures with the local node's signers, and prints only the note about unsigned days", async (t) => {
     const { verify } = await startLocalNode(t, new TestControl(STATIC_NETWORK))
@@ -186,15 +196,6 @@ describe('gossip-price verify after a first signed change that has raised the qu
   const timing = { network: NETWORK, intervalMs: INTERVAL_MS }
   const day = getDayOfRound(statement.round, timing)
   const [from, before] = [getFirstRoundOfDay(day, timing), getFirstRoundOfDay(day + 1, timing)]
-
-  async function startChangedNode(t: TestContext, firstRound: number) {
-    const members = [alice, bob, carol, dave].map((signer) => [signer, ''] as const)
-    const first = firstVersion(members, { minimum: 4, firstRound: round(firstRound) })
-    const version = { id: first.id, number: 1, firstRound: round(firstRound) }
-    const node = await startLocalNode(t, new TestControl({ ...STATIC_NETWORK, state: 'agreed', version }))
-    await node.table.versions.saveVersions([first])
-    return { ...node, pin: first.id }
-  }
 
   it('accepts a day that three have signed only if it is from before that change', async (t) => {
     const rounds = [{ pair: statement.pair, round: statement.round, ids: [id] }]
