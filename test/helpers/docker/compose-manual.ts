@@ -1,4 +1,4 @@
-import { Document, stripBackticks } from '../documents.ts'
+import { Document, findCodeSpans, stripBackticks } from '../documents.ts'
 
 const FORMS = new Document('docs/containers.md')
 const WITH_FILES = FORMS.getBlock('## Files in and out').trim()
@@ -10,8 +10,8 @@ export function toComposeForm(block: string): string {
   let commands = block
     .replaceAll(/^ *gossip-price psql/gm, () => PSQL)
     .replaceAll(/^ *gossip-price/gm, () => WITH_FILES)
-  for (const [usual, inContainer] of FORMS.getTable('## Files in and out')) {
-    commands = commands.replaceAll(stripBackticks(usual), stripBackticks(inContainer))
+  for (const [usualForms = '', inContainer] of FORMS.getTable('## Files in and out')) {
+    for (const usual of findCodeSpans(usualForms)) commands = commands.replaceAll(usual, stripBackticks(inContainer))
   }
   return block.includes('sql/') ? COPY_SQL + commands : commands
 }
