@@ -34,7 +34,7 @@ export function explainEarlierQuorum(trusted: TrustedVersions): string {
     `rows and days before ${time} were checked against the quorum of the first signed change. If that change raised the quorum, ` +
     `they may be genuine. To check them, replace --pin with --to ${time}, the lowest earlier quorum as --threshold, ` +
     'and all current and former signers, each with its rounds, as --signers. ' +
-    `To check only the later rows, add --from ${time}. ` +
+    `To check only the later rows, keep --pin and add --from ${time}. ` +
     `A genuine record of an earlier day is reported until a later record confirms it, after ${ANCESTOR_DELAY_DAYS} days`
   )
 }
