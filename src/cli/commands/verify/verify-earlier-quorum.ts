@@ -1,5 +1,5 @@
 /**
- * A fingerprint doesn't tell which quorum a network had before its first signed version, so `verify --pin` assumes that version's
+ * No signed version records the quorum that a network had before its first one, so `verify --pin` assumes that version's
  * quorum. These functions recognize and explain the findings that may be due to that assumption.
  */
 import type { SignedRecords } from '../../../db/verify/signed-records.ts'
