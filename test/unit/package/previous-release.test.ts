@@ -4,7 +4,7 @@ import { parse } from 'yaml'
 import { DEFAULT_RELEASE, RELEASE_COMMITS } from '../../helpers/cluster/release.ts'
 import { readRepositoryFile } from '../../helpers/documents.ts'
 
-const LAST_RELEASE_BEFORE_CHANGELOG = '1.19.0'
+const LAST_RELEASE_BEFORE_CHANGELOG = '2.0.0'
 
 interface Job {
   readonly needs?: string | readonly string[]

@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { mkdir, stat, writeFile } from 'node:fs/promises'
-import { Server, createConnection, createServer } from 'node:net'
+import { Server, createConnection } from 'node:net'
 import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { type TestContext, describe, it } from 'node:test'
 import { createControlClient, startControlServer } from '../../../../src/agreements/members/control-socket.ts'
 import { defer } from '../../../helpers/defer.ts'
-import { statement } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
 import { TestControl } from '../../../helpers/agreements/members/test-membership.ts'
@@ -45,18 +44,6 @@ describe("a node's control socket", () => {
     assert.deepEqual(logger.lines, [])
     await server.close()
     await assert.rejects(client.getMembership(), /no node is running on .* \(ENOENT\)/)
-  })
-
-  it('advises a restart if a node of release 1.19 mistakes the request for a quorum for an approval', async (t) => {
-    const directory = await temporaryDirectory(t)
-    const response = JSON.stringify({ error: 'this change is not possible: members or pairs are missing' })
-    const oldNode = createServer((socket) => socket.resume().end(response)).listen(join(directory, 'control.sock'))
-    defer(t, () => void oldNode.close())
-    await once(oldNode, 'listening')
-
-    const { network, round, proposer, observedAt } = statement()
-    const request = createControlClient(directory).getRowQuorum({ network, round, proposer, observedAt })
-    await assert.rejects(request, /1\.19.*restart/)
   })
 
   it('refuses an unknown request from a later release, instead of taking it for an approval', async (t) => {
