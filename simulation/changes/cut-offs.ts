@@ -1,5 +1,5 @@
-import { countOthersInQuorum } from '../../src/core/finality/finality-rule.ts'
 import { getRoundAt } from '../../src/protocol/statement.ts'
+import { countOthersInQuorum } from '../../src/protocol/trust/round-rules.ts'
 import type { Machine } from '../machine/machine.ts'
 import type { NodeProcess } from '../machine/node-process.ts'
 import type { World } from '../world.ts'

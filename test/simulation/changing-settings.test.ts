@@ -16,7 +16,8 @@ import {
 } from '../../src/protocol/members/network-version.ts'
 import { createSignerSet } from '../../src/protocol/signer-set.ts'
 import { type Round, getRoundAt } from '../../src/protocol/statement.ts'
-import { type SignedVersion, createSettingsByRound } from '../../src/protocol/members/version-chain.ts'
+import type { SignedVersion } from '../../src/protocol/members/version-chain.ts'
+import { createSettingsByRound } from '../../src/protocol/trust/round-rules.ts'
 
 const ROUND_MS = 120_000
 const FIRST_ROUND = getRoundAt(SIMULATION_START_MS, ROUND_MS)

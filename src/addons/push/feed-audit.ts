@@ -1,8 +1,9 @@
 import { ChainError } from '../../core/sources/chain/chain-client.ts'
 import { formatCount, formatUtcTime } from '../../lib/text.ts'
 import { formatPrice } from '../../protocol/price.ts'
-import { createTrust } from '../../protocol/proofs/trust.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
+import { getMajority } from '../../protocol/trust/thresholds.ts'
+import { createTrust } from '../../protocol/trust/trust.ts'
 import { type Block, formatBlockTag } from './endpoints.ts'
 import type { FeedConstants, FeedPrice } from './feed-contract.ts'
 import { FeedEventReader, LOOKBACK_MS } from './feed-event-reader.ts'
@@ -274,7 +275,7 @@ export class FeedAudit {
 
     price.firstContradictedMs ??= monoMs
     const refutations = results.filter((result) => result === 'other-prices').length
-    const isRefutedByMajority = refutations > results.length / 2
+    const isRefutedByMajority = refutations >= getMajority(results.length)
     const isInGracePeriod = monoMs < price.firstContradictedMs + GRACE_MS
     if (!isRefutedByMajority && isInGracePeriod) return
 

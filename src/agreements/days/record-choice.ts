@@ -8,6 +8,7 @@
 import { getOrInsert } from '../../lib/memoize.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { DayNumber, DayRecordId, DaySigners, UnsignedDay } from '../../protocol/days/day-record.ts'
+import { getFewestWithHonestSigner } from '../../protocol/trust/thresholds.ts'
 import type { Candidate, CandidatePool } from './candidate-pool.ts'
 
 /** The length of one step. All honest signers choose the same record if their messages arrive within half of this time. */
@@ -18,14 +19,6 @@ export const CONTENTS_WAIT_MS = 120_000
 interface RecordChoiceOptions {
   readonly localSigner: Address
   readonly getSigners: (day: DayNumber) => DaySigners
-}
-
-/**
- * Returns the size of the smallest group that must contain an honest signer. A record needs more than two thirds of the signers, so
- * half of the required signatures is more than a third of the signers.
- */
-export function getFewestWithHonestSigner(requiredSignatures: number): number {
-  return Math.ceil(requiredSignatures / 2)
 }
 
 /**

@@ -3,7 +3,7 @@ import type { Clock } from '../../lib/clock.ts'
 import type { Logger } from '../../lib/logger.ts'
 import { SecretValue } from '../../lib/secrets/secret-value.ts'
 import { getVersionSettings, normalizeSettings } from '../../protocol/members/network-version.ts'
-import { type VersionChain, createSettingsByRound } from '../../protocol/members/version-chain.ts'
+import type { VersionChain } from '../../protocol/members/version-chain.ts'
 import {
   type SettingsByRound,
   type NetworkSettings,
@@ -13,6 +13,7 @@ import {
   createFixedSettings,
 } from '../../protocol/network.ts'
 import type { Secp256k1 } from '../../protocol/signature.ts'
+import { createSettingsByRound } from '../../protocol/trust/round-rules.ts'
 import { type FindNetworkOptions, type SavedNetwork, isAwaitingFirstVersion, findNetwork } from './saved-network.ts'
 
 type NetworkConfig = Pick<Config, 'settings' | 'signerNames' | 'dialAddresses' | 'networkKey'>

@@ -1,31 +1,8 @@
 import { formatCount } from '../../lib/text.ts'
-import { getRequiredDaySignatures } from '../../protocol/days/day-record.ts'
+import { getFaultTolerance, getMinSafeQuorum, getRequiredDaySignatures } from '../../protocol/trust/thresholds.ts'
 
 /** The smallest network that can outvote and remove a dishonest member, and its quorum. */
 const SMALLEST_TOLERANT_NETWORK = { members: 4, quorum: 3 }
-
-/** How many members can fail before the network does. The two numbers are alternatives, and can't be added up. */
-export interface FaultTolerance {
-  /** The number of dishonest members that can neither get conflicting prices or changes signed, nor block their own removal. */
-  readonly dishonest: number
-  /** The number of members that can be offline while the others still sign prices. */
-  readonly offline: number
-}
-
-export function getFaultTolerance(memberCount: number, quorum: number): FaultTolerance {
-  const offline = Math.max(0, memberCount - quorum)
-  // Any two quorums share at least this many members. To prevent conflicting prices, one of the shared members has to be honest.
-  // The same holds for network changes: if quorums overlap, a quorum is a majority, and is therefore also enough to approve a change.
-  const minOverlap = 2 * quorum - memberCount
-  // A dishonest member can also refuse to sign, so no more of them are tolerated than offline members.
-  const dishonest = Math.max(0, Math.min(minOverlap - 1, offline))
-  return { dishonest, offline }
-}
-
-/** Returns the smallest quorum with which one dishonest member can't get two conflicting prices signed. Two such quorums share at least two members. */
-export function getMinSafeQuorum(memberCount: number): number {
-  return Math.min(memberCount, Math.floor((memberCount + 1) / 2) + 1)
-}
 
 /** Describes the fault tolerance of a network to its operators. */
 export function formatFaultTolerance(memberCount: number, quorum: number): string {

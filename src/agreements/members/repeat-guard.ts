@@ -19,7 +19,7 @@ import {
   isApprovedByCurrentMembers,
 } from '../../protocol/members/version-chain.ts'
 import type { Round } from '../../protocol/statement.ts'
-import { getFewestWithHonestMember } from './chain-choice.ts'
+import { getFewestWithHonestMember } from '../../protocol/trust/thresholds.ts'
 import { NextVersion } from './next-version.ts'
 
 const MAX_REMEMBERED_REPEATS = 64

@@ -10,7 +10,6 @@ import { NO_VERSION, type VersionId, getVersionId } from '../../protocol/members
 import {
   type SignedVersion,
   type VersionChain,
-  createRulesByRound,
   isBetterChain,
   validateSignedVersion,
 } from '../../protocol/members/version-chain.ts'
@@ -18,6 +17,7 @@ import { collectValidSignatures, parseNetworkVersion } from '../../protocol/memb
 import { findBrokenRules } from '../../protocol/row-validity.ts'
 import type { Curve } from '../../protocol/signature.ts'
 import type { Attestation } from '../../protocol/statement.ts'
+import { createRulesByRound } from '../../protocol/trust/round-rules.ts'
 import { chooseChain, haveSameChanges } from './chain-choice.ts'
 import { mergeSignatures } from './version-signatures.ts'
 

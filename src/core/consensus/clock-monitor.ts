@@ -5,6 +5,7 @@ import type { Address } from '../../protocol/address.ts'
 import { type SettingsByRound, getSettingsAtTime } from '../../protocol/network.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
 import type { SignedStatus } from '../../protocol/status.ts'
+import { countRespondingOthers } from '../../protocol/trust/thresholds.ts'
 import { ClockSamples, type OffsetRange, SAMPLE_SPACING_MS } from './clock-samples.ts'
 import { MAX_CLOCK_SKEW_MS, getCoSignWindowState } from './timing.ts'
 
@@ -234,9 +235,7 @@ export class ClockMonitor {
 
     // The number of signers that must have sent samples is the quorum size, capped at two thirds of the other signers. Without
     // the cap, dishonest signers could disable the check by staying silent.
-    const otherSignerCount = settings.signers.getSizeAt(round) - 1
-    const twoThirdsOfOthers = otherSignerCount - Math.floor(otherSignerCount / 3)
-    const required = Math.min(minimumSigners, twoThirdsOfOthers)
+    const required = Math.min(minimumSigners, countRespondingOthers(settings.signers.getSizeAt(round)))
     return selected.length >= Math.max(MIN_COMPARED_SIGNERS, required) ? selected : undefined
   }
 

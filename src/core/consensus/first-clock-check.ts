@@ -2,6 +2,7 @@ import type { Components } from '../../lib/components.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
 import { getRoundAt } from '../../protocol/statement.ts'
+import { getMajority } from '../../protocol/trust/thresholds.ts'
 import { type ClockMonitor, MIN_COMPARED_SIGNERS } from './clock-monitor.ts'
 import { MAX_CO_SIGN_AHEAD_MS } from './timing.ts'
 
@@ -64,7 +65,7 @@ export async function checkClockAtStartup(components: FirstClockCheckComponents,
   while (clock.now().monoMs - startedAt.monoMs < FIRST_CLOCK_CHECK_TIMEOUT_MS) {
     const peers = listPossibleSignerPeers()
     const doubtfulPeers = peers.filter((peerId) => !peersWithoutObjection.has(peerId))
-    const mayBeAhead = doubtfulPeers.length >= MIN_COMPARED_SIGNERS && doubtfulPeers.length > peers.length / 2
+    const mayBeAhead = doubtfulPeers.length >= Math.max(MIN_COMPARED_SIGNERS, getMajority(peers.length))
     if (!mayBeAhead || clockMonitor.getProblem() !== undefined) return
 
     for (const peerId of peers) {

@@ -6,6 +6,7 @@
 import type { NetworkSettings } from '../../protocol/network.ts'
 import type { Price } from '../../protocol/price.ts'
 import type { PriceStatement } from '../../protocol/statement.ts'
+import { countToleratedLiars } from '../../protocol/trust/thresholds.ts'
 
 /** Prices that differ by up to 0.1% count as equal. That tolerance is a price divided by this number. */
 const TOLERANCE_DIVISOR = 1_000n
@@ -24,11 +25,6 @@ export interface PriceEvidence {
 }
 
 type Quorum = Pick<NetworkSettings, 'minimumSigners'>
-
-/** Returns how many dishonest signers the rule tolerates: a minority of a quorum, so that the median of any quorum has evidence. */
-export function countToleratedLiars({ minimumSigners }: Quorum): number {
-  return Math.floor((minimumSigners - 1) / 2)
-}
 
 /** Whether honest signers must have seen a price at or below this one, and a price at or above it. */
 export function hasEvidence(price: Price, { localPrices, proposals }: PriceEvidence, quorum: Quorum): boolean {

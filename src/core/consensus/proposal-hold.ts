@@ -5,9 +5,9 @@ import type { Clock } from '../../lib/clock.ts'
 import type { Address } from '../../protocol/address.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
 import type { PriceStatement, Round } from '../../protocol/statement.ts'
+import { countToleratedLiars } from '../../protocol/trust/thresholds.ts'
 import type { ClockMonitor } from './clock-monitor.ts'
 import { FIRST_CLOCK_CHECK_TIMEOUT_MS } from './first-clock-check.ts'
-import { countToleratedLiars } from './price-evidence.ts'
 import { MAX_CO_SIGN_AGE_MS } from './timing.ts'
 
 /** Whoever controls the connections can choose when a hold for peers ends. This limits that choice in long rounds. */

@@ -17,7 +17,7 @@ import {
   type StatementId,
   getRoundAt,
 } from '../../protocol/statement.ts'
-import { countToleratedLiars } from '../consensus/price-evidence.ts'
+import { countToleratedLiars } from '../../protocol/trust/thresholds.ts'
 import { RETAINED_ROUNDS } from '../consensus/signing-history.ts'
 import { getCoSignDeadlineMs } from '../consensus/timing.ts'
 

@@ -1,5 +1,6 @@
 import type { Clock } from '../../lib/clock.ts'
 import { MAX_FULL_MESH_SIZE } from '../../p2p/peers/peer-selection.ts'
+import { countReachableOthers } from '../../protocol/trust/thresholds.ts'
 
 /** The node gives up when no new peer has connected for a while. That time grows with the number of peers that it wants. */
 const MIN_STALL_TIMEOUT_MS = 10_000
@@ -53,6 +54,5 @@ function getWantedPeerCount({ minimumSigners, signerCount }: WaitForPeersOptions
   // In a larger network, nodes don't try to connect to every signer.
   if (signerCount > MAX_FULL_MESH_SIZE) return peersForQuorum
 
-  const twoThirdsOfOthers = Math.floor((2 * (signerCount - 1)) / 3)
-  return Math.max(peersForQuorum, twoThirdsOfOthers)
+  return Math.max(peersForQuorum, countReachableOthers(signerCount))
 }

@@ -1,13 +1,13 @@
 import type { RowLookupResult } from '../../api/node-view.ts'
 import type { ApiJson } from '../../api/schemas/api-schemas.ts'
 import type { LeftOutReason } from '../../core/consensus/honest-range.ts'
-import { countToleratedLiars } from '../../core/consensus/price-evidence.ts'
 import { getCollectWindowEndMs } from '../../core/consensus/timing.ts'
 import { toSentence, formatCount, formatUtcTime } from '../../lib/text.ts'
 import type { Address } from '../../protocol/address.ts'
 import { type NetworkSettings, type SettingsByRound, formatSignerLabel } from '../../protocol/network.ts'
 import type { Round } from '../../protocol/statement.ts'
 import { MAX_REPORTED_SIGNERS } from '../../protocol/status.ts'
+import { countToleratedLiars } from '../../protocol/trust/thresholds.ts'
 import { REFUSAL_DESCRIPTIONS, formatMissingSigners } from '../monitoring/refusal-descriptions.ts'
 
 // This file contains the English text that `gossip-price why` and the dashboard show about statements and rounds.

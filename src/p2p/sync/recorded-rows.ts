@@ -4,6 +4,7 @@ import { RecentMap } from '../../lib/recent-map.ts'
 import { getDayOfRound } from '../../protocol/days/day-record.ts'
 import { MAX_SIGNATURES, type SettingsByRound } from '../../protocol/network.ts'
 import { type Attestation, type Round, type StatementId, getRoundAt } from '../../protocol/statement.ts'
+import { getFewestWithHonestPeer } from '../../protocol/trust/thresholds.ts'
 
 /** A longer history takes several sessions with each signer. */
 const MAX_POSTPONED_ROWS_PER_SIGNER = 50_000
@@ -85,8 +86,7 @@ export class RecordedRows {
 
     const allRanks = [...this.#ranksBySigner.values()]
     const matchedSigners = allRanks.filter((ranks) => rank >= (ranks.get(row.id) ?? Infinity)).length
-    // Fewer than a third of the signers are assumed to be dishonest.
-    if (matchedSigners < Math.max(1, settings.signers.getSizeAt(this.#currentRound) / 3)) return 'postpone'
+    if (matchedSigners < getFewestWithHonestPeer(settings.signers.getSizeAt(this.#currentRound))) return 'postpone'
 
     for (const ranks of allRanks) ranks.delete(row.id)
     return 'accept'

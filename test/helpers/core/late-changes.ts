@@ -1,7 +1,6 @@
 import type { Machine } from '../../../simulation/machine/machine.ts'
 import type { NetworkChange } from '../../../src/protocol/members/network-version.ts'
-import { createSettingsByRound } from '../../../src/protocol/members/version-chain.ts'
-import { createRowRules } from '../../../src/protocol/row-validity.ts'
+import { createRowRules, createSettingsByRound } from '../../../src/protocol/trust/round-rules.ts'
 import { firstVersion, nextVersion } from '../agreements/members/version-chains.ts'
 import type { CursorNetwork } from './cursor-network.ts'
 

@@ -3,7 +3,7 @@ import { it } from 'node:test'
 import { DayFiles } from '../../../src/client/day-files.ts'
 import { parseSettings } from '../../../src/client/settings.ts'
 import { VerifiedRecords } from '../../../src/client/verified-records.ts'
-import { createTrust, toDayRules, trustVersions } from '../../../src/protocol/proofs/trust.ts'
+import { createTrust, toDayRules, trustVersions } from '../../../src/protocol/trust/trust.ts'
 import {
   FEED,
   INDEX_SETTINGS,

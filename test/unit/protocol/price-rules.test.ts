@@ -10,7 +10,7 @@ import {
   parseStatement,
 } from '../../../src/protocol/price-rules.ts'
 import { createSignerSet } from '../../../src/protocol/signer-set.ts'
-import { createRulesByRound } from '../../../src/protocol/members/version-chain.ts'
+import { createRulesByRound } from '../../../src/protocol/trust/round-rules.ts'
 import { ROUND_CASES } from '../../helpers/protocol/round-cases.ts'
 import { INTERVAL_MS, alice, bob, carol, dave, round, statement } from '../../helpers/protocol/statements.ts'
 import { firstVersion, nextVersion } from '../../helpers/agreements/members/version-chains.ts'

@@ -7,10 +7,10 @@ import {
   createSignerSet,
   formatSignerEntry,
   getMaxSignerCount,
-  isDisputePossible,
   parseSignerEntry,
 } from '../../../src/protocol/signer-set.ts'
 import type { Round } from '../../../src/protocol/statement.ts'
+import { isDisputePossible } from '../../../src/protocol/trust/thresholds.ts'
 
 const CHECKSUMMED = '0x5aAeb6053F3E94C9b9A09f33669435E7Ef1BeAed'
 const [A, B, C] = ['aa', 'bb', 'cc'].map((end) => requireAddress(`0x${'00'.repeat(19)}${end}`)) as [

@@ -7,7 +7,7 @@ import { type InvalidRow, hasOnlyTooFewSigners } from '../../../db/verify/valida
 import type { RawRow } from '../../../db/write/raw-row.ts'
 import { formatUtcTime } from '../../../lib/text.ts'
 import { ANCESTOR_DELAY_DAYS, getFirstRoundOfDay } from '../../../protocol/days/day-record.ts'
-import type { TrustSettings, TrustedVersions } from '../../../protocol/proofs/trust.ts'
+import type { TrustSettings, TrustedVersions } from '../../../protocol/trust/trust.ts'
 
 /** Returns whether a row from before the first version is invalid only because it has too few signatures. */
 export function hasEarlierRowBelowQuorum(

@@ -12,11 +12,11 @@ import {
   getDayOfRound,
   getFirstRoundOfDay,
 } from '../../../../src/protocol/days/day-record.ts'
-import { trustVersions } from '../../../../src/protocol/proofs/trust.ts'
 import type { Round } from '../../../../src/protocol/statement.ts'
 import type { SignedVersion } from '../../../../src/protocol/members/version-chain.ts'
 import { type DayProblem, type RecordOptions, loadSignedRecords } from '../../../../src/db/verify/signed-records.ts'
 import { type DayVerificationOptions, verifyDays } from '../../../../src/db/verify/verify-days.ts'
+import { trustVersions } from '../../../../src/protocol/trust/trust.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../../helpers/db/price-tables.ts'

@@ -3,10 +3,9 @@ import { describe, it } from 'node:test'
 import {
   formatFaultTolerance,
   formatPlannedFaultTolerance,
-  getFaultTolerance,
   recommendQuorum,
 } from '../../../../src/agreements/members/fault-tolerance.ts'
-import { getApprovalsNeeded } from '../../../../src/protocol/members/version-chain.ts'
+import { getApprovalsNeeded, getFaultTolerance } from '../../../../src/protocol/trust/thresholds.ts'
 
 /** Every quorum for up to 64 members. */
 const NETWORKS = Array.from({ length: 64 }, (_, index) => index + 1).flatMap((members) =>

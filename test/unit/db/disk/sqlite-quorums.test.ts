@@ -3,10 +3,10 @@ import { describe, it } from 'node:test'
 import { NodeDisk } from '../../../../src/db/disk/node-disk.ts'
 import {
   type QuorumChange,
+  addQuorumChange,
   getAcceptedQuorumAt,
   getQuorumAt,
-  addQuorumChange,
-} from '../../../../src/db/disk/sqlite-quorums.ts'
+} from '../../../../src/protocol/trust/quorum-history.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'

@@ -5,7 +5,6 @@ import { isErr } from '../../../../src/lib/result.ts'
 import type { NetworkVersion } from '../../../../src/protocol/members/network-version.ts'
 import {
   type SignedVersion,
-  createRulesByRound,
   validateChain,
   validateSignedVersion,
   validateSuccessor,
@@ -15,6 +14,7 @@ import {
   parseSignedVersion,
   toSignedVersionJson,
 } from '../../../../src/protocol/members/version-json.ts'
+import { createRulesByRound } from '../../../../src/protocol/trust/round-rules.ts'
 import { firstVersion, nextVersion, signVersion } from '../../../helpers/agreements/members/version-chains.ts'
 import {
   type TestSigner,

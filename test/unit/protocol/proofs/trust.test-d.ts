@@ -1,7 +1,7 @@
 // The type check fails if a verifier can be created without saying whom it trusts.
 import type { PriceRules } from '../../../../src/protocol/price-rules.ts'
-import { createTrust } from '../../../../src/protocol/proofs/trust.ts'
 import { ANYONE } from '../../../../src/protocol/signer-set.ts'
+import { createTrust } from '../../../../src/protocol/trust/trust.ts'
 
 declare function verify(rules: PriceRules): void
 

@@ -3,9 +3,10 @@
  * The signers and the quorum are required, so that a forgotten one is a type error instead of accepting everything.
  */
 import { type DayRules, type DayTiming, MAX_ROUND } from '../days/day-record.ts'
-import { type VersionChain, createRulesByRound } from '../members/version-chain.ts'
+import type { VersionChain } from '../members/version-chain.ts'
 import type { PriceRulesLookup, RulesByRound } from '../price-rules.ts'
 import { ANYONE, type SignerEntry, createSignerSet } from '../signer-set.ts'
+import { createRulesByRound } from './round-rules.ts'
 
 /** Whom the user trusts. This is plain data, so that it can be sent to a worker thread. */
 export type TrustSettings = TrustedSigners | TrustedVersions
@@ -39,18 +40,6 @@ export interface Trust {
   readonly at: RulesByRound
   /** Like `at`, but returns undefined for a price from another network. */
   readonly getRules: PriceRulesLookup
-}
-
-/** A network's default quorum. It applies if a user lists signers without `--threshold` or `minimum`. */
-export const DEFAULT_QUORUM = 3
-
-/**
- * Returns the quorum for a user who has listed signers without one. Returns undefined if two halves of the active signers could each
- * reach the default, and so sign different prices. A signer with a last round is not active.
- */
-export function getDefaultQuorum(signers: readonly SignerEntry[]): number | undefined {
-  const activeSigners = new Set(signers.filter(({ toRound }) => toRound === undefined).map(({ address }) => address))
-  return activeSigners.size < 2 * DEFAULT_QUORUM ? DEFAULT_QUORUM : undefined
 }
 
 /** Accepts one signature by any key, which only shows that data is intact. Tell the user that the signers weren't checked. */

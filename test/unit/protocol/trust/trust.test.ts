@@ -4,12 +4,12 @@ import { validateDaySigners } from '../../../../src/protocol/days/day-proof.ts'
 import type { DayNumber } from '../../../../src/protocol/days/day-record.ts'
 import { findPriceProblems } from '../../../../src/protocol/price-rules.ts'
 import {
-  TRUST_ANYONE,
   type TrustSettings,
+  TRUST_ANYONE,
   createTrust,
   toDayRules,
   trustVersions,
-} from '../../../../src/protocol/proofs/trust.ts'
+} from '../../../../src/protocol/trust/trust.ts'
 import { firstVersion } from '../../../helpers/agreements/members/version-chains.ts'
 import { INTERVAL_MS, alice, statement } from '../../../helpers/protocol/statements.ts'
 
