@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict'
 import { packZip, unpackZip } from '../../../../src/addons/payments/files/zip.ts'
 
 // Generates workbooks from raw XML, since a library would only write what its own model contains.
@@ -53,6 +54,15 @@ export async function packParts(parts: Parts, { compress = false } = {}): Promis
 export async function unpackParts(bytes: Uint8Array): Promise<Parts> {
   const files = await unpackZip(bytes, Infinity)
   return Object.fromEntries(Array.from(files, ([path, content]) => [path, Buffer.from(content).toString('latin1')]))
+}
+
+/** Gives all cells that have one number format another one. */
+export async function replaceNumberFormat(workbook: Uint8Array, from: string, to: string): Promise<Buffer> {
+  const parts = await unpackParts(workbook)
+  const styles = parts[STYLES_PATH] ?? ''
+  assert.ok(styles.includes(`formatCode="${from}"`), `no cell has the format ${from}`)
+  const edited = styles.replace(`formatCode="${from}"`, `formatCode="${to.replaceAll('"', '&quot;')}"`)
+  return packParts({ ...parts, [STYLES_PATH]: edited })
 }
 
 /** Creates a ledger with two payments on a day such as `2025-04-01`. Its times and amounts come from filled-down formulas. */

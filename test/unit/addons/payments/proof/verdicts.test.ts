@@ -9,7 +9,12 @@ import { openPayments, valueFiles } from '../../../../../src/addons/payments/val
 import type { PriceOptions } from '../../../../../src/client/client.d.ts'
 import type { PriceList } from '../../../../../src/protocol/proofs/price-list.ts'
 import { verifyMomentsProof } from '../../../../../src/protocol/proofs/verify-moments.ts'
-import { SHEET_PATH, packParts, unpackParts } from '../../../../helpers/addons/payments/workbooks.ts'
+import {
+  SHEET_PATH,
+  packParts,
+  replaceNumberFormat,
+  unpackParts,
+} from '../../../../helpers/addons/payments/workbooks.ts'
 import { simulateNodes } from '../../../../helpers/client/simulated-nodes.ts'
 import { createArchiveFiles, createSampleDays } from '../../../../helpers/db/verify/sample-archive.ts'
 import { alice, bob, carol } from '../../../../helpers/protocol/statements.ts'
@@ -142,6 +147,12 @@ describe('the verdict on an edited table', () => {
     // The last one leaves the sheet without a common decimal mark.
     for (const amount of ['(0.25)', '0.25-', '−0.25', '-2.5E-01', '"-0,25"'])
       assert.equal(await edit('-0.25', amount), 'matches', amount)
+  })
+
+  it("is not proven if a workbook's format shows another number", async (t) => {
+    const { bytes, list } = await value(t, [await writeXlsx({ sheets: [{ name: 'Shop', rows: createRows(2) }] })])
+    assert.equal(await getVerdict(await replaceNumberFormat(bytes, '0.00', '#,##0.00'), list), 'matches')
+    assert.equal(await getVerdict(await replaceNumberFormat(bytes, '0.00', '"1"0.00'), list), 'not proven')
   })
 
   it('is not proven if the sheets or rows of a workbook were rearranged', async (t) => {
