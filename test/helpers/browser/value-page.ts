@@ -16,6 +16,8 @@ interface Served {
   readonly url: string
   /** The bodies of all requests. */
   readonly sent: string[]
+  /** The responses by path, which a test may replace. */
+  readonly files: Map<string, string>
 }
 
 /** Serves the dashboard's files, with signed days up to yesterday. */
@@ -41,7 +43,7 @@ export async function serve(t: TestContext): Promise<Served> {
   })
   defer(t, () => new Promise((resolve) => server.close(resolve).closeAllConnections()))
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/value.html`, sent }
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/value.html`, sent, files }
 }
 
 export async function openPhone(t: TestContext, url: string, options: BrowserContextOptions = {}): Promise<Page> {

@@ -7,7 +7,7 @@ import type { Pin } from '../../site/pin.ts'
 import { applyPin, resolvePin } from '../../site/resolve-pin.ts'
 
 /**
- * Confirms a node's description of its network with the reader's pin, for a page that loads it once. The header shows the outcome.
+ * Confirms a node's description of its network with the reader's pin, for a page without a row checker. The header shows the outcome.
  *
  * @returns the network with the signers to trust, or undefined if the pin doesn't confirm it
  */
