@@ -2,6 +2,7 @@ import type { Membership, MembershipControl, PendingChange } from '../../../../s
 import type { Address } from '../../../../src/protocol/address.ts'
 import { type Member, type NetworkChange, getChangeId } from '../../../../src/protocol/members/network-version.ts'
 import type { VersionId } from '../../../../src/protocol/members/network-version.ts'
+import { getApprovalsNeeded } from '../../../../src/protocol/trust/thresholds.ts'
 import { round, testSigners } from '../../protocol/statements.ts'
 
 export const ADDRESSES = testSigners(6).map(({ address }) => address)
@@ -47,6 +48,20 @@ export function testMembership({ pending = [], ...changed }: MembershipOverrides
     invitation: 'gp1qtest',
     ...changed,
   }
+}
+
+/** Like {@link testMembership}, with another quorum and size. The first `onlineCount` members are online. */
+export function testNetwork(quorum: number, size: number, onlineCount = size): Membership {
+  const electors = ADDRESSES.slice(0, size)
+  const members = electors.map((signer, index) => ({ signer, name: NAMES[index] ?? '' }))
+  const current = { ...(testMembership().current ?? assertNever()), members, minimum: quorum }
+  return testMembership({
+    current,
+    electors,
+    members: members.map((member) => ({ ...member, fromRound: round(0), toRound: round(0) })),
+    online: electors.slice(1, onlineCount),
+    needed: getApprovalsNeeded(current),
+  })
 }
 
 function assertNever(): never {

@@ -86,7 +86,10 @@ describe('gossip-price members', { timeout: 300_000 }, () => {
       await readOutput('members', 'remove', 'pune'),
       /no offline member and no dishonest[^]*add 1 more member/,
     )
-    assert.match(await readOutput('network', 'change', '--minimum', '4'), /no offline member[^]*use a quorum of 3/)
+    assert.match(
+      await readOutput('network', 'change', '--minimum', '4', '--force'),
+      /no offline member[^]*use a quorum of 3/,
+    )
     assert.doesNotMatch(await readOutput('members', 'rename', 'pune', 'goa'), /tolerate/)
 
     const json = JSON.parse(await readOutput('network', 'change', '--minimum', '2', '--json'))
