@@ -51,6 +51,15 @@ describe('the terms of a feed with --signers', () => {
     }
   })
 
+  it('use --threshold instead of the quorum that a lone node reports, and warn about the difference', async (t) => {
+    const liar = await startNode(t, { minimumSigners: 4 })
+    const lines: string[] = []
+    const terms = await choose([liar], { threshold: 5, print: (line) => lines.push(line) })
+    assert.equal(terms.minimum, 5)
+    assert.ok(lines.some((line) => line.includes(new URL(liar).origin)))
+    await assert.rejects(choose([liar], { threshold: 8 }), /--threshold/)
+  })
+
   it('ignore differences that do not affect the feed', async (t) => {
     const constants = { pairs: ['BTC-USD', 'ETH-USD'], source: 'kraken', quietPeriodMs: 10_000, maximumSigners: 6 }
     // A feed needs a majority anyway, which is four signers.

@@ -12,7 +12,15 @@ import { SecretValue } from '../../../../../src/lib/secrets/secret-value.ts'
 import { HOUR_MS } from '../../../../../src/lib/time.ts'
 import { DEVIATION_SCALE } from '../../../../../src/protocol/network.ts'
 import { RecordingLogger } from '../../../../helpers/recorders.ts'
-import { type TestSigner, alice, bob, carol, dave, round } from '../../../../helpers/protocol/statements.ts'
+import {
+  type TestSigner,
+  alice,
+  bob,
+  carol,
+  dave,
+  round,
+  testSigners,
+} from '../../../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
 
 const PIN = `0x${'ab'.repeat(32)}`
@@ -163,12 +171,20 @@ describe('the options of deploy', () => {
       'submission-window': '20m',
       ...(await writeKeyFiles(t, alice)),
     })
-    const { signers, print: _, ...options } = await readDeployOptions(flags, new RecordingLogger())
+    const { signers, print: _, ...options } = await readDeployOptions({ ...flags, threshold: 1 }, new RecordingLogger())
     const terms = { pair: 'BTC-USD', source: 'kraken', owner: dave.address, submissionWindowMs: 1_200_000 }
-    assert.deepEqual(revealPayer(options), { ...PARSED_SHARED_VALUES, ...terms })
+    assert.deepEqual(revealPayer(options), { ...PARSED_SHARED_VALUES, ...terms, threshold: 1 })
     assert.deepEqual(signers?.getSignersAt(round(1)), [carol.address])
 
     const { owner: _owner, ...withoutOwner } = flags as Parameters<typeof readDeployOptions>[0]
     await assert.rejects(readDeployOptions(withoutOwner, new RecordingLogger()), /--owner/)
+
+    const sixSigners = {
+      ...flags,
+      signers: testSigners(6)
+        .map(({ address }) => address)
+        .join(),
+    }
+    await assert.rejects(readDeployOptions(sixSigners, new RecordingLogger()), /--threshold/)
   })
 })
