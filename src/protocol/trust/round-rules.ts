@@ -1,10 +1,12 @@
 /** Which signers and which quorum count in a round. quorum-history.ts covers the rounds that no signed version describes. */
+import { memoize } from '../../lib/memoize.ts'
 import type { Address } from '../address.ts'
 import { type NetworkVersion, findMemberName, getVersionSettings } from '../members/network-version.ts'
 import type { SignedVersion, VersionChain } from '../members/version-chain.ts'
 import type { NetworkSettings, SettingsByRound } from '../network.ts'
-import type { PriceRulesLookup, RulesByRound } from '../price-rules.ts'
+import type { PriceRules, PriceRulesLookup, RulesByRound } from '../price-rules.ts'
 import { type Round, getRoundAt } from '../statement.ts'
+import { assumeEarlierQuorum } from './quorum-history.ts'
 
 interface SettingsSources {
   /** Returns the current chain. It may be empty only if `configured` is set. */
@@ -15,7 +17,7 @@ interface SettingsSources {
 
 /**
  * Creates a view of a network's settings by round, which follows the chain as it grows. Rounds before the first version use the
- * static configuration if there was one, and otherwise the first version.
+ * static configuration if there was one, and otherwise {@link getSettingsBefore}.
  */
 export function createSettingsByRound({ chain: getChain, configured }: SettingsSources): SettingsByRound {
   const getNewestSettings = (): NetworkSettings => {
@@ -45,7 +47,7 @@ export function createSettingsByRound({ chain: getChain, configured }: SettingsS
     at(round) {
       const version = findVersionAt(getChain(), round)
       if (version !== undefined) return getVersionSettings(version)
-      return configured ?? getVersionSettings(getFirstVersion(getChain()))
+      return configured ?? getSettingsBefore(getFirstVersion(getChain()))
     },
     getSignerName: (signer) => findMemberName(getChain().at(-1)?.version, signer),
     hasVersions: () => getChain().length > 0,
@@ -56,12 +58,33 @@ export function createSettingsByRound({ chain: getChain, configured }: SettingsS
 export function createRulesByRound(chain: VersionChain): RulesByRound {
   return (round) => {
     const version = findVersionAt(chain, round)
-    const settings = getVersionSettings(version ?? getFirstVersion(chain))
-    const { intervalMs, signers, minimumSigners } = settings
-    // The pairs and source (the `feed`) aren't checked for rounds before the first version, because no signed record of them exists.
-    const feed = version === undefined ? undefined : settings
+    if (version === undefined) return getRulesBefore(getFirstVersion(chain))
+    const feed = getVersionSettings(version)
+    const { intervalMs, signers, minimumSigners } = feed
     return { intervalMs, signers, minimumSigners, feed }
   }
+}
+
+/** Returns the settings to assume for the rounds before a network's first version. */
+const getSettingsBefore = /* @__PURE__ */ memoize((first: NetworkVersion): NetworkSettings => {
+  const settings = getVersionSettings(first)
+  const { minimumSigners } = assumeEarlierQuorum(first)
+  return minimumSigners === settings.minimumSigners ? settings : { ...settings, minimumSigners }
+})
+
+/** The pairs and the source (the `feed`) aren't checked before the first version, because no signed record of them exists. */
+const getRulesBefore = /* @__PURE__ */ memoize((first: NetworkVersion): PriceRules => {
+  const { intervalMs, signers } = getVersionSettings(first)
+  return { intervalMs, signers, ...assumeEarlierQuorum(first) }
+})
+
+/**
+ * Drops the quorum from the rules of the rounds that no version covers. This is only for signed days, which still need more than two
+ * thirds of the signers.
+ */
+export function ignoreUnsignedQuorum(getRules: RulesByRound, versions: VersionChain = []): RulesByRound {
+  return (round) =>
+    findVersionAt(versions, round) === undefined ? { ...getRules(round), minimumSigners: 1 } : getRules(round)
 }
 
 /** Returns the version that applies in a round, or undefined if the round is before the first version. */

@@ -74,6 +74,13 @@ describe('gossip-price verify without trust flags', () => {
     assert.deepEqual(others, [])
   })
 
+  it('still compares them with --threshold or --interval, which say nothing about the signers', async (t) => {
+    const { verify } = await startLocalNode(t, new TestControl(STATIC_NETWORK))
+    assert.equal((await verify('--threshold', '1')).exitCode, 0)
+    assert.equal((await verify('--interval', '600')).exitCode, 0)
+    assert.equal((await verify('--threshold', '4')).exitCode, 1)
+  })
+
   it('does not prove rows from unknown signers or below the quorum, and lists no finding for them', async (t) => {
     const { table, verify } = await startLocalNode(t, new TestControl(STATIC_NETWORK))
     await table.write([

@@ -1,6 +1,6 @@
 /**
- * No signed version records the quorum that a network had before its first one, so `verify --pin` assumes that version's
- * quorum. These functions recognize and explain the findings that may be due to that assumption.
+ * No signed version records the quorum that a network had before its first one, so `verify --pin` infers it from that
+ * version. These functions recognize and explain the findings that may be due to that assumption.
  */
 import type { SignedRecords } from '../../../db/verify/signed-records.ts'
 import { type InvalidRow, hasOnlyTooFewSigners } from '../../../db/verify/validate-row.ts'
@@ -31,7 +31,7 @@ export function hasEarlierRejectedDay(records: readonly SignedRecords[], trusted
 export function explainEarlierQuorum(trusted: TrustedVersions): string {
   const time = formatUtcTime(getFirstSignedRound(trusted) * trusted.intervalMs)
   return (
-    `rows and days before ${time} were checked against the quorum of the first signed change. If that change raised the quorum, ` +
+    `rows and days before ${time} were checked against a quorum that was inferred from the first signed change. If that change raised it, ` +
     `they may be genuine. To check them, replace --pin with --to ${time}, the lowest earlier quorum as --threshold, ` +
     'and all current and former signers, each with its rounds, as --signers. ' +
     `To check only the later rows, keep --pin and add --from ${time}. ` +
