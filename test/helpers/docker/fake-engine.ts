@@ -14,6 +14,8 @@ const SCRIPTS = [
   'docker/retire-keys.sh',
   'docker/lib',
   'sql/restore-database.sh',
+  'sql/restore-roles.awk',
+  'schema.sql',
 ]
 
 export const SURVIVING_DATABASE = {

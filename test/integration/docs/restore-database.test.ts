@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
-import { Client } from 'pg'
+import { Client, escapeIdentifier, escapeLiteral } from 'pg'
 import { openShell, skip } from '../../helpers/db/backup-shell.ts'
 import { query, replaceDatabaseName } from '../../helpers/db/postgres-server.ts'
 import { startOwnPostgres } from '../../helpers/db/postgres.ts'
@@ -42,7 +42,7 @@ async function assertReaderCanRead(url: string, password: string): Promise<void>
 }
 
 /** Backs up a server that has the read-only role, and returns the URL of a new server. */
-async function loseServer(t: TestContext, backUp: string) {
+async function loseServer(t: TestContext, backUp: string, statements: readonly string[] = []) {
   const shell = await openShell(t, CONTAINER_TOOLS)
   const lost = await startOwnPostgres(t)
   await shell.succeed('gossip-price migrate', lost.url)
@@ -53,11 +53,35 @@ async function loseServer(t: TestContext, backUp: string) {
      CREATE ROLE "BI tool" IN ROLE prices_reader; GRANT SELECT ON prices TO "BI tool" WITH GRANT OPTION;
      INSERT INTO networks VALUES ('backed-up', 600)`,
   )
+  for (const statement of statements) await query(lost.url, statement)
   await shell.succeed(backUp, lost.url)
   await lost.stop()
   const { url, directory } = await startOwnPostgres(t)
   return { shell, url, logFile: join(directory, 'postgres.log') }
 }
+
+const HOSTILE_TEXT = `x';\\
+ALTER ROLE "prices_reader" SUPERUSER; --
+GRANT ALL ON prices TO "evil" SUPERUSER; CREATE ROLE "evil2";
+GRANT ALL ON prices TO evil3;
+\\! touch injected
+\\.
+:USER $$ $_$ "
+`
+const HOSTILE_NAME = `a' TO postgres "; $$\nCREATE ROLE evil4 SUPERUSER; --`
+
+/** Stores text that looks like SQL wherever a role can, and a setting that the server refuses in most transactions. */
+const HOSTILE_STATEMENTS = [
+  `CREATE ROLE ${escapeIdentifier(HOSTILE_NAME)} IN ROLE prices_reader;
+   ALTER ROLE ${escapeIdentifier(HOSTILE_NAME)} SET work_mem = '5MB';
+   CREATE TABLE ${escapeIdentifier(HOSTILE_NAME)} (); GRANT SELECT ON prices TO ${escapeIdentifier(HOSTILE_NAME)};
+   CREATE FUNCTION hostile() RETURNS text LANGUAGE sql AS ${escapeLiteral(`SELECT ${escapeLiteral(HOSTILE_TEXT)}`)};
+   COMMENT ON TABLE prices IS ${escapeLiteral(HOSTILE_TEXT)};
+   COMMENT ON ROLE "BI tool" IS ${escapeLiteral(HOSTILE_TEXT)};
+   ALTER ROLE "BI tool" SET app.note = ${escapeLiteral(HOSTILE_TEXT)};
+   ALTER ROLE postgres SET app.note = ${escapeLiteral(HOSTILE_TEXT)}`,
+  `BEGIN ISOLATION LEVEL SERIALIZABLE; ALTER ROLE "BI tool" SET transaction_isolation = 'serializable'; COMMIT`,
+]
 
 describe('sql/restore-database.sh', { skip, timeout: 480_000 }, () => {
   for (const [name, { backUp, restore, merge }] of Object.entries(RECIPES)) {
@@ -130,6 +154,44 @@ describe('sql/restore-database.sh', { skip, timeout: 480_000 }, () => {
     assert.deepEqual(stdout.match(/\w+(?= is a superuser)/g), ['former'])
     assert.doesNotMatch(stdout, /SCRAM/)
     assert.doesNotMatch((await shell.run(RECIPES.Helm.restore, url)).stdout, /role/)
+  })
+
+  for (const hasRoles of [true, false]) {
+    it(`runs no name, setting or comment as SQL, ${hasRoles ? 'with' : 'without'} roles.sql`, async (t) => {
+      const { shell, url } = await loseServer(t, RECIPES.Helm.backUp, HOSTILE_STATEMENTS)
+      if (!hasRoles) await rm(join(shell.directory, 'roles.sql'))
+      // The second time, all roles exist, and their statements are skipped.
+      await shell.succeed(`${RECIPES.Helm.restore}\n${RECIPES.Helm.restore}`, url)
+      await shell.succeed('[ ! -e injected ]', url)
+
+      const roles = await query(
+        url,
+        `SELECT rolname AS name, rolsuper AS "isSuperuser", rolconfig[1] AS setting, shobj_description(oid, 'pg_authid') AS comment
+         FROM pg_roles WHERE rolname !~ '^(pg_|prices_reader)' OR rolsuper ORDER BY rolname`,
+      )
+      const plain = { isSuperuser: false, setting: null, comment: null }
+      assert.deepEqual(roles, [
+        { ...plain, name: 'BI tool', ...(hasRoles && { setting: `app.note=${HOSTILE_TEXT}`, comment: HOSTILE_TEXT }) },
+        { ...plain, name: HOSTILE_NAME, ...(hasRoles && { setting: 'work_mem=5MB' }) },
+        { ...plain, name: 'postgres', isSuperuser: true },
+      ])
+    })
+  }
+
+  it('restores more large objects than one transaction can lock', async (t) => {
+    const batches = Array.from({ length: 20 }, () => "SELECT lo_from_bytea(0, 'x') FROM generate_series(1, 1000)")
+    const { shell, url } = await loseServer(t, RECIPES.Helm.backUp, batches)
+    await shell.succeed(RECIPES.Helm.restore, url)
+    assert.deepEqual(await query(url, 'SELECT count(*)::int FROM pg_largeobject'), [{ count: 20_000 }])
+  })
+
+  it("doesn't bring the guest's password, which release 2.0.0 has published, to another server", async (t) => {
+    const { shell, url } = await loseServer(t, RECIPES.Helm.backUp, [
+      "CREATE ROLE prices_guest LOGIN PASSWORD 'prices'",
+    ])
+    await shell.succeed(RECIPES.Helm.restore, url)
+    const passwords = await query(url, "SELECT rolpassword FROM pg_authid WHERE rolname = 'prices_guest'")
+    assert.deepEqual(passwords, [{ rolpassword: null }])
   })
 
   it('changes nothing with --check, and notices a dump whose data is cut off', async (t) => {
