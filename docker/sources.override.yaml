@@ -4,7 +4,7 @@ x-sources: &sources
   env_file: [sources.env]
   environment:
     GP_SOURCEFILE: /sources.yaml
-  volumes: ['./sources.yaml:/sources.yaml:ro']
+  volumes: ['./sources.yaml:/sources.yaml:ro,z']
 
 services:
   node1: *sources

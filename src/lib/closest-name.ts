@@ -10,6 +10,11 @@ export function findClosestName(text: string, names: readonly string[]): string 
   return best?.name
 }
 
+/** Whether the names differ in at most one character. Case, underscores and hyphens are ignored. */
+export function isAlmostSameName(text: string, name: string): boolean {
+  return computeEditDistance(normalizeName(text), normalizeName(name)) <= 1
+}
+
 function normalizeName(name: string): string {
   return name.toLowerCase().replace(/[_-]/g, '')
 }

@@ -20,15 +20,18 @@ const START = SIMULATE + GUIDE.getBlock('## Start the cluster')
 const BACK_UP = GUIDE.getBlock('## Back up the cluster').trim()
 const CRON_BACKUP = GUIDE.getBlock('Add these lines to your crontab').replace('0 3 * * *', '').replace('/path/to/', '')
 const RESTORE = GUIDE.getBlock('## Restore the cluster').replace('backups/FOLDER\n', '')
-const CREATE_READER = new Document('docs/compose-recipes.md').getBlock('## Connect an application')
+const RECIPES = new Document('docs/compose-recipes.md')
+const CREATE_READER = RECIPES.getBlock('## Connect an application')
+const CREATE_APPLICATION = RECIPES.getBlock('**If the application has tables of its own**')
+const RESTORE_OTHER_DATABASE = new Document('docs/backup-details.md').getBlock('### Restore another database')
+const PSQL = 'docker compose exec -T postgres psql -U postgres -At'
 const [CRON_CHECK = '', CRON_WARNINGS = ''] = new Document('docs/operations.md')
   .getBlock('With Docker Compose')
   .split('\n')
   .map((line) => line.replace(/^(?:\S+ +){5}/, ''))
 const DELETE_CLUSTER = "docker compose --profile '*' down --volumes --remove-orphans"
 const READ_SETUP = 'grep ^GP_ .env; cat docker/prometheus.yml; docker compose exec -T node1 cat /signers/signers.txt'
-const LIST_DATABASES =
-  "docker compose exec -T postgres psql -U postgres -Atc 'SELECT datname FROM pg_database ORDER BY 1'"
+const LIST_DATABASES = `${PSQL} -c 'SELECT datname FROM pg_database ORDER BY 1'`
 const PATIENCE = { timeoutMs: 300_000 }
 
 const skip = spawnSync('docker', ['compose', 'ls']).status !== 0 && 'needs a Docker engine with Compose'
@@ -38,7 +41,8 @@ it('a Compose cluster', { skip, timeout: 3_000_000 }, async (t) => {
   const clone = new ComposeClone(join(parent, 'clone'))
   const port = await freePorts(1)
   const nameAndPorts = [`COMPOSE_PROJECT_NAME=${PROJECT}`, 'DASHBOARD_PORT=0', `POSTGRES_PORT=${port}`]
-  const readerUrl = `postgres://prices_reader:secret@127.0.0.1:${port}/prices`
+  const toUrl = (login: string): string => `postgres://${login}@127.0.0.1:${port}/prices`
+  const readerUrl = toUrl('prices_reader:secret')
   let backedUp = { ids: [] as string[], setup: '' }
   let hasFailed = false
 
@@ -90,6 +94,9 @@ it('a Compose cluster', { skip, timeout: 3_000_000 }, async (t) => {
     await clone.run(START)
     await clone.run(`printf 'secret\\nsecret\\n' | { ${CREATE_READER} }`)
     await waitForNewPrice("pair = 'ETH-USD'")
+    await clone.run(`printf 'secret\\nsecret\\n' | { ${CREATE_APPLICATION} }`)
+    await query(toUrl('shop:secret'), 'CREATE TABLE orders AS SELECT price FROM prices LIMIT 1')
+    await clone.run(`${PSQL} -c 'CREATE DATABASE "my=other"' -c 'CREATE TABLE in_postgres ()'`)
 
     await clone.addSettings(stripBackticks(GUIDE.getTable('## Change a setting')[0]?.[1]))
     await clone.run(START)
@@ -112,6 +119,24 @@ it('a Compose cluster', { skip, timeout: 3_000_000 }, async (t) => {
     assert.equal(await clone.run(`exec 2>&1; cd ..; ${CRON_BACKUP} mv clone/backups/* backup`), '')
     await clone.run(`${RELEASE_1_8.saveKeysAndSettings} && ${RELEASE_1_8.dumpDatabase}`)
     await clone.run('mkdir ../1.8; mv keys.tar settings.tar prices.dump roles.sql ../1.8')
+  })
+
+  await step('accepts no published password, and prints a URL that can only read', async () => {
+    for (const login of ['postgres:prices', 'prices_guest:prices']) {
+      await assert.rejects(query(toUrl(login), 'SELECT'), { code: '28P01' })
+    }
+    const guestUrl = (await clone.run('docker compose exec postgres cat /guest-url')).trim()
+    assert.notDeepEqual(await query(guestUrl, 'SELECT FROM prices'), [])
+    for (const url of [guestUrl, toUrl('shop:secret')]) {
+      await assert.rejects(query(url, 'BEGIN READ WRITE; DELETE FROM prices'), { code: '42501' })
+    }
+    await clone.run(
+      'docker compose exec -T bootstrap test -e /signers/postgres.pgpass -a ! -r /signers/postgres.pgpass',
+    )
+  })
+
+  await step("asks before it sets an application's tables back", async () => {
+    await clone.assertRefuses(`${RESTORE} ../backup < /dev/null`, /shop\.orders[\s\S]*--yes/)
   })
 
   await step('refuses a backup from before its fifth signer', async () => {
@@ -153,6 +178,11 @@ it('a Compose cluster', { skip, timeout: 3_000_000 }, async (t) => {
     await clone.create()
     assert.match(await clone.run(`${RESTORE} --old-quorum 3 ../backup`), /role prices_reader/)
     await assertRestored()
+    assert.equal((await query(toUrl('shop:secret'), 'SELECT FROM orders')).length, 1)
+    await clone.run(`dump=$(ls ../backup/other-databases/my_other.*.dump)\n${RESTORE_OTHER_DATABASE}`)
+    assert.match(await clone.run(LIST_DATABASES), /^my=other$/m)
+    await clone.run(`dump=../backup/other-databases/postgres.dump\n${RESTORE_OTHER_DATABASE.replace('--create', '')}`)
+    await clone.run(`${PSQL} -c 'TABLE in_postgres'`)
   })
 
   await step(
@@ -189,5 +219,11 @@ it('a Compose cluster', { skip, timeout: 3_000_000 }, async (t) => {
     await clone.run(`${RESTORE} --keep-database --old-quorum 3 ../1.7`)
     await assertRestored()
     assert.equal(await clone.run(readState), before)
+  })
+
+  await step('does not start with a misspelled name in .env', async () => {
+    await clone.addSettings('GP_DATABASE_URL=postgres://elsewhere/prices')
+    await assert.rejects(clone.run(START))
+    assert.match(await clone.run('docker compose logs settings'), /did you mean GP_DATABASEURL/)
   })
 })

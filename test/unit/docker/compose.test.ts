@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { readFileSync, globSync } from 'node:fs'
-import { writeFile } from 'node:fs/promises'
+import { rm, writeFile } from 'node:fs/promises'
 import { describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { parse } from 'yaml'
@@ -20,7 +20,9 @@ interface Service {
   readonly build?: string
   readonly pull_policy?: string
   readonly environment?: Readonly<Record<string, string | null>>
-  readonly env_file?: readonly string[]
+  readonly env_file?: unknown
+  readonly group_add?: readonly string[]
+  readonly profiles?: readonly string[]
   readonly volumes?: readonly string[]
   readonly healthcheck?: { readonly test?: string | readonly string[] }
   readonly depends_on?: Readonly<Record<string, { readonly condition: string; readonly required?: boolean }>>
@@ -94,7 +96,7 @@ describe('docker-compose.yaml', () => {
       const { image, pull_policy: pullPolicy } = getService(name)
       assert.deepEqual([image, pullPolicy], [getService('keys').image, 'never'], name)
       // The services that run before `keys` cannot depend on it.
-      if (name !== 'keys' && name !== 'simulate') assert.ok(listDependencies(name).includes('keys'), name)
+      if (!['settings', 'simulate', 'keys'].includes(name)) assert.ok(listDependencies(name).includes('keys'), name)
     }
   })
 
@@ -106,36 +108,57 @@ describe('docker-compose.yaml', () => {
     for (const [name, options] of Object.entries(compose.volumes)) assert.equal(options, null, name)
   })
 
-  it('keeps the bundled Postgres password out of the URL, and does not use it for a database set by GP_DATABASEURL', () => {
-    const clients = ownImage.filter((name) => 'GP_DATABASEURL' in (getService(name).environment ?? {}))
+  it("gives the superuser's password only to migrate and the signers, and not to a database set by GP_DATABASEURL", () => {
+    const clients = Object.keys(services).filter((name) => getService(name).group_add !== undefined)
     assert.deepEqual(clients, ['migrate', ...SIGNERS])
     for (const name of clients) {
-      const { environment, env_file: files } = getService(name)
-      const url = '${GP_DATABASEURL:-postgres://postgres@postgres:5432/prices}'
+      const { environment, group_add: groups } = getService(name)
+      const url = '${GP_DATABASEURL:-postgres://postgres@postgres:5432/prices?passfile=/signers/postgres.pgpass}'
       assert.equal(environment?.['GP_DATABASEURL'], url, name)
-      assert.deepEqual(files, ['docker/${GP_DATABASEURL:+other-}database.env'], name)
+      assert.equal(environment?.['PGPASSWORD'], '${GP_DATABASEURL:+${PGPASSWORD:-}}', name)
+      assert.deepEqual(groups, ['5432'], name)
     }
-    assert.match(readRepositoryFile('docker/database.env'), /^PGPASSWORD=\$\{POSTGRES_PASSWORD:-\}$/m)
-    assert.doesNotMatch(readRepositoryFile('docker/other-database.env'), /POSTGRES_PASSWORD/)
+  })
+
+  it('shows .env only to an isolated service, which runs before anything is changed', () => {
+    const readers = Object.keys(services).filter((name) => getService(name).env_file !== undefined)
+    assert.deepEqual(readers, ['settings'])
+    const { environment, network_mode: network, volumes } = getService('settings')
+    assert.deepEqual([environment?.['POSTGRES_PASSWORD'], network, volumes], ['', 'none', undefined])
+    for (const name of ['simulate', 'keys']) assert.ok(listDependencies(name).includes('settings'), name)
+  })
+
+  it('has bind mounts only for monitoring, and labels them for SELinux', () => {
+    for (const [name, { volumes = [], profiles }] of Object.entries(services)) {
+      for (const mount of volumes.filter((volume) => /^[./]/.test(volume))) {
+        assert.deepEqual(profiles, ['monitoring'], name)
+        assert.match(mount, /:ro,z$/)
+      }
+    }
   })
 
   it('has no default for a password', () => {
     assert.doesNotMatch(readRepositoryFile('docker-compose.yaml'), /PASSWORD:?-[^}]/)
   })
 
-  it('allows a login to Grafana only with GRAFANA_PASSWORD, and applies that to an existing volume', async (t) => {
+  it('allows a login to Grafana only with a usable GRAFANA_PASSWORD, and applies that to an existing volume', async (t) => {
     const directory = await temporaryDirectory(t)
     await writeFile(`${directory}/grafana.db`, '')
     const [, options = '', script = ''] = getService('grafana').entrypoint ?? []
     const stubs = 'grafana() { read -r password; echo "reset to $password"; }; cat() { echo random; }\n'
     const report = 'echo "$GF_SECURITY_ADMIN_PASSWORD $GF_AUTH_BASIC_ENABLED $GF_AUTH_DISABLE_LOGIN_FORM"'
     const command = stubs + script.replaceAll('$$', () => '$').replace('exec /run.sh', () => report)
-    function start(password: string): string {
-      const env = { GF_PATHS_DATA: directory, GF_SECURITY_ADMIN_PASSWORD: password }
-      return spawnSync('/bin/sh', [options, command], { env, encoding: 'utf8' }).stdout.trim()
+    function start(password: string): string | number | null {
+      const env = { PATH: process.env['PATH'], GF_PATHS_DATA: directory, GF_SECURITY_ADMIN_PASSWORD: password }
+      const { status, stdout } = spawnSync('/bin/sh', [options, command], { env, encoding: 'utf8' })
+      return status === 0 ? stdout.trim() : status
     }
     assert.equal(start(''), 'random false true')
-    assert.equal(start('secret'), 'reset to secret\nsecret')
+    assert.match(String(start('prices')), /\nrandom false true$/)
+    assert.equal(start('four'), 'reset to four\nfour')
+    assert.equal(start('abc'), 78)
+    await rm(`${directory}/grafana.db`)
+    assert.equal(start('abc'), 78)
   })
 
   it('tells every node where the dashboard is published, so that it can check the Host header', () => {
@@ -162,7 +185,7 @@ describe('docker-compose.yaml', () => {
     assert.match(readRepositoryFile('docker/prometheus.yml'), /alertmanagers:\n.*\n.*'alertmanager:9093'/)
     const { entrypoint, ports, volumes } = getService('alertmanager')
     assert.equal(ports, undefined)
-    assert.ok(volumes?.includes('./docker/alertmanager:/etc/alertmanager:ro'))
+    assert.ok(volumes?.includes('./docker/alertmanager:/etc/alertmanager:ro,z'))
 
     const cwd = await temporaryDirectory(t)
     const script = String(entrypoint?.at(-1)).replaceAll('$$', '$').replaceAll('/etc/alertmanager/', '')
@@ -225,16 +248,6 @@ describe('the instructions for Docker Compose', () => {
       readRepositoryFile('docs/docker-compose.md'),
       /reboots\]\(compose-recipes\.md#connect-an-application\)/,
     )
-  })
-
-  it('find misspelled names in .env, and print no values', async (t) => {
-    const cwd = await temporaryDirectory(t)
-    const settings =
-      '# A comment\nGP_PAIRS=ETH-USD\nGP_PAIR=ETH-USD\nGP-PA1RS=x\nCOMPOSE_PROFILES=simulate\nPOSTGRES_PASWORD=secret\n'
-    await writeFile(`${cwd}/.env`, settings)
-    await writeFile(`${cwd}/.env.example`, readRepositoryFile('.env.example'))
-    const { stdout } = spawnSync('/bin/sh', ['-c', recipes.getBlock('Compose ignores a misspelled name')], { cwd })
-    assert.equal(String(stdout), 'GP_PAIR=\nGP-PA1RS=\nPOSTGRES_PASWORD=\n')
   })
 
   it("give a node behind Traefik the image's health check for a running process", () => {

@@ -37,7 +37,7 @@ describe('Dockerfile', () => {
 
     const app = await temporaryDirectory(t)
     for (const source of sources) {
-      const isDirectory = ['dist', 'migrations', 'docs'].includes(source)
+      const isDirectory = ['dist', 'migrations', 'sql', 'docs'].includes(source)
       const file = join(app, source, isDirectory ? 'file' : '')
       await mkdir(dirname(file), { recursive: true, mode: 0o700 })
       await writeFile(file, '', { mode: 0o600 })

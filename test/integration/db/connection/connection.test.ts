@@ -140,8 +140,10 @@ it('the error for a wrong password says where the password came from without sho
     await runPrices(`postgres://${user}:s3cret@${server}`),
     /Cannot log in to .*\. Check the user and password in GP_DATABASEURL/,
   )
-  const ofCompose = await runPrices(`postgres://${user}@${server}`, { PGPASSWORD: 's3/cr?et' })
-  assert.match(ofCompose, /Cannot log in to .*\. Check PGPASSWORD\. .*POSTGRES_PASSWORD/)
+  const ofVariable = await runPrices(`postgres://${user}@${server}`, { PGPASSWORD: 's3/cr?et' })
+  assert.match(ofVariable, /Cannot log in to .*\. Check PGPASSWORD\./)
+  const ofCompose = await runPrices(`postgres://${user}@${server}?passfile=/signers/postgres.pgpass`)
+  assert.match(ofCompose, /docker compose up --wait --force-recreate postgres/)
   assert.match(await runPrices(`postgres://${user}@${server}`), /requires a password\. .* set PGPASSWORD/)
   const special = await runPrices(`postgres://${user}:s3/cret@${server}`)
   assert.match(special, /--database=.*%2F %3F %23 and %40/)
