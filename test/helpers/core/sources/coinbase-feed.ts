@@ -8,12 +8,16 @@ import { NO_SOURCE_CLOCK } from '../../no-guards.ts'
 /** The feed of a node whose GP_PRICEURL is `url`, and whose GP_SOURCE has one name. */
 export function createCoinbaseFeed(
   components: Pick<SourceComponents, 'clock'> & Partial<SourceComponents>,
-  { url, source = 'coinbase' }: { readonly url: string; readonly source?: string },
+  {
+    url,
+    source = 'coinbase',
+    ...limits
+  }: { readonly url: string; readonly source?: string; readonly maxAgeMs?: number },
 ): PriceSource {
   const exchange = resolveExchanges({ sources: [source], priceUrl: new URL(url) }).get(source)
   assert.ok(exchange)
   return createHttpSource(
     { ...NO_SOURCE_CLOCK, ...components, logger: new RecordingLogger() },
-    { source, exchange, intervalMs: 600_000 },
+    { source, exchange: { ...exchange, ...limits }, intervalMs: 600_000 },
   )
 }
