@@ -5,6 +5,7 @@ import { Violation } from './checks/violation.ts'
 import type { QueryCounts, SimulatedDatabase } from './database/database.ts'
 import { type Cluster, scheduleFaults } from './fault-plan.ts'
 import { Liar } from './liar/liar.ts'
+import { createStaticMembership } from './machine/machine-agreement.ts'
 import { Machine, SYNC_INTERVAL_MS } from './machine/machine.ts'
 import type { Traffic } from './network/gossip-network.ts'
 import { drawPlusMinusOne } from './runtime/random-streams.ts'
@@ -134,6 +135,11 @@ function createCluster(world: World, checker: InvariantChecker, disabledGuards: 
       },
     )
   })
+  // The agreement signs no change here, but each node has to get the versions of a quorum before it writes a row.
+  for (const machine of machines) {
+    if (machine.syncsWithPeers) machine.membership = createStaticMembership(scenario.settings)
+  }
+  checker.cutOffs.watch(machines)
   return { world, machines, databases }
 }
 

@@ -28,7 +28,6 @@ import { RECOVERY_MS, recordErrors } from '../simulation.ts'
 import { type World, createWorld } from '../world.ts'
 import { ChangeChecker } from './change-checker.ts'
 import { APPROVAL_AT, type Absence, CHANGES, type ChangePlan, type PlannedSettings } from './change-plan.ts'
-import { CutOffs } from './cut-offs.ts'
 
 const DEFAULT_SETTINGS = { pairs: ['ETH-USD'], source: 'coinbase', quietPeriod: 30_000, deviation: 10_000_000 }
 /** The number of rounds between the start of the run and the round in which an undisturbed change begins. */
@@ -82,12 +81,11 @@ class ChangeRun implements Cluster {
     const scenarioSettings = { ...settings.at(0 as Round), pairs: ['BTC-USD', 'ETH-USD'] }
     this.world = { ...baseWorld, settings, scenario: { ...scenario, settings: scenarioSettings } }
     this.world.network.faults.isPartitioned = (sender, receiver) => this.#getSite(sender) !== this.#getSite(receiver)
-    const cutOffs = new CutOffs(this.world)
-    this.#checker = new ChangeChecker(this.world, cutOffs)
+    this.#checker = new ChangeChecker(this.world)
     const databaseCount = tables === 'shared' ? 1 : nodes
     this.databases = Array.from({ length: databaseCount }, (_, index) => this.#checker.createDatabase(index))
     this.machines = scenario.keys.map((key, index) => this.#createMachine(key, index, saved))
-    cutOffs.watch(this.machines)
+    this.#checker.cutOffs.watch(this.machines)
   }
 
   async run(): Promise<ChangeResult> {

@@ -10,7 +10,7 @@ const MEAN_JITTER_US = 5_000
 /** The `delay` fault adds a Pareto-distributed delay, which is usually about a second but can reach minutes. */
 const DELAY_PARETO_SHAPE = 1.1
 const MIN_DELAY_US = 400_000
-const MAX_DELAY_US = 120_000_000
+export const MAX_DELAY_US = 120_000_000
 const MAX_REORDER_DELAY_US = 2_000_000
 
 /** One direction of a connection. */

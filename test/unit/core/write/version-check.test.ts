@@ -1,0 +1,87 @@
+import assert from 'node:assert/strict'
+import { type TestContext, describe, it } from 'node:test'
+import { VersionCheck } from '../../../../src/core/write/version-check.ts'
+import { getVersionSettings } from '../../../../src/protocol/members/network-version.ts'
+import { createFixedSettings } from '../../../../src/protocol/network.ts'
+import { getRoundAt } from '../../../../src/protocol/statement.ts'
+import { firstVersion } from '../../../helpers/agreements/members/version-chains.ts'
+import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { INTERVAL_MS, alice, bob, carol, dave, round, testSigner } from '../../../helpers/protocol/statements.ts'
+
+const MEMBERS = [alice, bob, carol, dave].map((signer) => [signer, ''] as const)
+const settings = createFixedSettings(getVersionSettings(firstVersion(MEMBERS, { minimum: 3 }).version))
+
+/** Alice's check, at the start of a round. */
+function createCheck(t: TestContext) {
+  const clock = new ManualClock()
+  clock.jumpWall(INTERVAL_MS - (clock.now().wallMs % INTERVAL_MS))
+  const stopping = new AbortController()
+  t.after(() => stopping.abort())
+  const state = { doPeersRespond: false, releaseCount: 0 }
+  const check = new VersionCheck({
+    clock,
+    settings,
+    localSigner: alice.address,
+    signal: stopping.signal,
+    onChecked: () => void state.releaseCount++,
+    findPeer: () => undefined,
+    listPeers: () => new Set(['bob', 'carol']),
+    fetchVersions: async () => state.doPeersRespond,
+    dial: () => undefined,
+  })
+  const confirm = (signers: readonly (typeof bob)[], sentAtMs = clock.now().wallMs): void => {
+    for (const { address } of signers) check.confirm(address, sentAtMs)
+  }
+  return { check, clock, state, confirm, first: getRoundAt(clock.now().wallMs, INTERVAL_MS) }
+}
+
+describe('the check for network versions', () => {
+  it('covers a round once enough other signers for a quorum have sent a status in it', (t) => {
+    const { check, state, confirm, first } = createCheck(t)
+    check.request(first)
+    confirm([alice, bob, bob, testSigner(9)])
+    assert.equal(check.covers(first), false)
+    confirm([carol])
+    assert.deepEqual([check.covers(first), state.releaseCount], [true, 1])
+  })
+
+  it("ignores the statuses from before the round's first row, even if they arrive later", async (t) => {
+    const { check, clock, confirm, first } = createCheck(t)
+    const earlyMs = clock.now().wallMs
+    confirm([bob, carol])
+    await clock.advance(1_000)
+    check.request(first)
+    confirm([bob, carol], earlyMs)
+    assert.equal(check.covers(first), false)
+  })
+
+  it('lets statuses cover no other round, because a change may have been made and undone', (t) => {
+    const { check, clock, confirm, first } = createCheck(t)
+    const second = round(first + 1)
+    check.request(first)
+    clock.jumpWall(INTERVAL_MS)
+    check.request(second)
+    confirm([bob, carol])
+    assert.deepEqual([check.covers(first), check.covers(second), check.covers(round(first + 2))], [false, true, false])
+  })
+
+  it('counts no earlier request while the clock is set back, until a new one succeeds', async (t) => {
+    const { check, clock, state, first } = createCheck(t)
+    const later = round(first + 1)
+    state.doPeersRespond = true
+    check.request(first)
+    await clock.advance(1)
+    assert.equal(check.covers(first), true)
+
+    state.doPeersRespond = false
+    clock.jumpWall(-3 * INTERVAL_MS)
+    assert.equal(check.covers(later), false)
+    check.request(later)
+    await clock.advance(5_000)
+    assert.equal(check.covers(later), false)
+
+    state.doPeersRespond = true
+    await clock.advance(5_000)
+    assert.equal(check.covers(later), true)
+  })
+})
