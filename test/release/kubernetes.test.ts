@@ -240,7 +240,10 @@ describe('the Helm chart on a cluster', { skip }, () => {
     await assertNoRoundLost(async () => {
       await helm('upgrade', 'team', CHART, ...NETWORK_VALUES, '--set=signers=5')
       await waitForCheck(getSignerPodName(4), '/readyz')
-      await addMember(await cli(getSignerPodName(4), 'keys', 'show', '--address-only'), [0, 1, 2])
+      const address = await cli(getSignerPodName(4), 'keys', 'show', '--address-only')
+      // The signers first sign their current quorum, which the third approval completes.
+      for (const index of [0, 1]) await assert.rejects(addMember(address, [index]))
+      await addMember(address, [2, 0, 1])
       await waitForRollout(SIGNERS)
     })
     await waitForProposal(getSignerPodName(4))

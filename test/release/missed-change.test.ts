@@ -58,7 +58,7 @@ describe('a member that is suspended while the others raise the quorum', { timeo
       const suspended = rome.process
       suspended.send('SIGSTOP')
       defer(t, () => suspended.send('SIGCONT'))
-      for (const machine of [oslo, lima, pune]) await machine.run(['network', 'change', '--minimum', '4'])
+      for (const machine of [oslo, lima, pune]) await machine.run(['network', 'change', '--minimum', '4', '--force'])
       for (const machine of [oslo, lima, pune]) {
         const findChange = async () => {
           const { version } = await machine.getMembership()
