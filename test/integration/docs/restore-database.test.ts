@@ -185,6 +185,16 @@ describe('sql/restore-database.sh', { skip, timeout: 480_000 }, () => {
     assert.deepEqual(await query(url, 'SELECT count(*)::int FROM pg_largeobject'), [{ count: 20_000 }])
   })
 
+  it('keeps other roles out of the database until it is complete', async (t) => {
+    // pg_restore refreshes this view, which so records the limit during the restore.
+    const view =
+      'CREATE MATERIALIZED VIEW seen AS SELECT datconnlimit FROM pg_database WHERE datname = current_database()'
+    const { shell, url } = await loseServer(t, RECIPES.Helm.backUp, [view])
+    await shell.succeed(RECIPES.Helm.restore, url)
+    assert.deepEqual(await query(url, 'TABLE seen'), [{ datconnlimit: 0 }])
+    await assertReaderCanRead(url, 'first')
+  })
+
   it("doesn't bring the guest's password, which release 2.0.0 has published, to another server", async (t) => {
     const { shell, url } = await loseServer(t, RECIPES.Helm.backUp, [
       "CREATE ROLE prices_guest LOGIN PASSWORD 'prices'",
