@@ -34,6 +34,23 @@ const AS_OVER_HTTP = `
   delete Navigator.prototype.serviceWorker
 `
 
+const RECORD_SHOWN_PRICES = `
+  window.shownPrices = ''
+  new MutationObserver(() => {
+    for (const id of ['amount', 'announcer', 'rounds']) window.shownPrices += document.getElementById(id).textContent
+  }).observe(document.body, { subtree: true, childList: true, characterData: true })
+`
+
+/** Whether the page has stored a proposal of 3000.1. */
+const HAS_LOW_PROPOSAL = `new Promise((resolve) => {
+  indexedDB.open('gossip-price-peer').onsuccess = ({ target: { result: database } }) => {
+    database.transaction('prices').objectStore('prices').getAll().onsuccess = ({ target: { result: rows } }) => {
+      database.close()
+      resolve(rows.some(({ statement }) => statement.price === 30001n * 10n ** 17n))
+    }
+  }
+})`
+
 /** The date is removed, because the page starts to include it at midnight. */
 async function readRoundTimes(page: Page): Promise<readonly string[]> {
   const times = await page.locator('#rounds tbody th:not([colspan])').allTextContents()
@@ -68,6 +85,35 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
     await page.goto(url)
     return page
   }
+
+  it('show and announce only complete rounds, also with a signer down', async (t) => {
+    const database = await createTestDatabase(t)
+    const env = { ...ENV, GP_FETCHPRICEINTERVAL: '8', GP_QUIETPERIOD: '4' }
+    const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 3, env })
+    const lowSource = await network.addPriceServer()
+    for (const source of [network.coinbase, lowSource]) source.setPrice('ETH-USD', '3000.5')
+    await network.startBootstrap()
+    const low = await network.startNode('node1', { GP_PRICEURL: lowSource.url })
+    const [node2, node3] = await network.startNodes('node2', 'node3')
+    const page = await openPeer(t, `${node2?.httpUrl}/peer`)
+    await page.getByText('✓ Signed by').waitFor()
+    await page.evaluate(RECORD_SHOWN_PRICES)
+
+    // The next round's first proposal is below the median. The others follow once the page has stored it.
+    const hasLowProposal = until(() => page.evaluate<boolean>(HAS_LOW_PROPOSAL), 'the page has the first proposal')
+    lowSource.setPrice('ETH-USD', '3000.1')
+    network.coinbase.always((exchange) => void hasLowProposal.then(() => responders.ok()(exchange)))
+    await hasLowProposal
+    await nextPrice(page)
+    assert.doesNotMatch(await page.evaluate<string>('window.shownPrices'), /3,000\.1/)
+
+    network.coinbase.always(responders.ok())
+    await Promise.all([low.stop(), node3?.stop()])
+    network.coinbase.setPrice('ETH-USD', '3000.7')
+    await page.locator('#announcer', { hasText: '3,000.7' }).waitFor({ state: 'attached' })
+    // The history reaches a round only after it has become too old for a check mark.
+    await page.getByText('✓ Signed by').waitFor()
+  })
 
   it('receive prices while some nodes are stopped, and still show them when offline', async (t) => {
     const database = await createTestDatabase(t)
