@@ -50,4 +50,21 @@ describe('the dialog "Use this price"', { skip: WITHOUT_BROWSER }, () => {
       assert.equal(await dialog.getByRole('link', { name: 'API reference' }).getAttribute('href'), 'docs')
     })
   })
+
+  for (const [intervalMs, quietPeriodMs, maxAge] of [
+    [3_600_000, 30_000, 5_400],
+    [10_000, 2_000, 15],
+  ] as const) {
+    it(`passes the page's maximum age to the clients, with rounds of ${intervalMs / 1_000} s`, async (t) => {
+      const world = new SampleNetwork({ rounds: 0 })
+      const constants = world.describe().constants ?? assert.fail()
+      world.described = { constants: { ...constants, intervalMs, quietPeriodMs } }
+      const { page } = await openDashboard(t, { browser: await openBrowser(), world })
+      await page.getByRole('button', { name: 'Use this price' }).click()
+      const panel = page.locator('dialog[open] .usage-panel')
+      assert.match((await panel.textContent()) ?? '', new RegExp(`"maxAgeMs": ${maxAge}000\\n[^]*MAX_AGE=${maxAge}\\n`))
+      await page.getByRole('radio', { name: 'Python' }).check()
+      assert.match(await panel.innerText(), new RegExp(`max_age=${maxAge},`))
+    })
+  }
 })
