@@ -1,9 +1,21 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { formatApiTime } from '../../src/api/formats/price-json.ts'
+import { toChecksumAddress } from '../../src/protocol/address.ts'
 import { WITHOUT_BROWSER, openBrowser } from '../helpers/browser/chromium.ts'
-import { PHONE, measureOverflow, openDashboard, takeScreenshot } from '../helpers/browser/dashboard-browser.ts'
+import {
+  PHONE,
+  measureOverflow,
+  openDashboard,
+  takeScreenshot,
+  waitUntilAllChecked,
+} from '../helpers/browser/dashboard-browser.ts'
+import { moveClockEarlyIntoRound } from '../helpers/browser/round-clock.ts'
 import { SampleNetwork } from '../helpers/browser/sample-network.ts'
 import { findNavigation } from '../helpers/browser/site.ts'
+import { INTERVAL_MS } from '../helpers/protocol/statements.ts'
+
+const OVERDUE = { code: 'overdue', pairs: ['ETH-USD'], sentence: 'ETH-USD is overdue.' } as const
 
 describe('what the dashboard says about the network', { skip: WITHOUT_BROWSER }, () => {
   it('calls no node online while it has no connection', async (t) => {
@@ -42,11 +54,77 @@ describe('what the dashboard says about the network', { skip: WITHOUT_BROWSER },
     }
   })
 
-  it('shows prices if a load balancer passes its requests to a node of release 1.19', async (t) => {
-    const world = new SampleNetwork({ nodes: 4, rounds: 3 })
-    world.described = { waitingChanges: undefined } as never
-    const { page } = await openDashboard(t, { browser: await openBrowser(), world })
+  it('names the time of a signed change, and keeps the old signers with the old quorum until the node reports both', async (t) => {
+    const world = new SampleNetwork({ nodes: 5, rounds: 3 })
+    const signers = world.members.map(({ address }, index) => (index < 4 ? address : `${address}@${world.newest}-`))
+    const startTime = formatApiTime(world.newest * INTERVAL_MS)
+    // The node describes its network just before the change begins, and the page shows it afterwards.
+    const sentTime = formatApiTime(world.newest * INTERVAL_MS - 1)
+    const nodes = world.members.map((member) => Object.assign(world.getNode(member), { sentTime }))
+    const applicant = toChecksumAddress(world.members[4]?.address ?? assert.fail())
+    const message = `The network changes at ${startTime}: add ${applicant}. Signed by ${signers[0]} "oslo".`
+    world.described = {
+      signers,
+      nodes,
+      clockOffsetMs: Date.now() - Date.parse(sentTime) + 5_000,
+      waitingChanges: [message],
+    }
+    const { page } = await openDashboard(t, { browser: await openBrowser(), world, context: { viewport: PHONE } })
+    assert.match(
+      await page.locator('#waiting-changes').innerText(),
+      new RegExp(`at [^T]*\\d:\\d\\d.*: add ${applicant}. Signed by .oslo`),
+    )
+    assert.equal(await measureOverflow(page), 0)
+    await takeScreenshot(page, 'signed-change')
+    await page.locator('#summary').click()
+    assert.match(await page.locator('#settings').innerText(), /3 of 4 signers/)
+  })
+
+  it('calls no round missing while it has no connection', async (t) => {
+    const world = new SampleNetwork({ nodes: 4, rounds: 6 })
+    const { page, hang, breakStream } = await openDashboard(t, { browser: await openBrowser(), world })
+    await waitUntilAllChecked(page)
+    hang()
+    breakStream()
+    await page.locator('#summary', { hasText: 'No connection' }).waitFor()
+    await page.evaluate(`{ const { now } = Date; Date.now = () => now() + ${12 * INTERVAL_MS} }`)
+    await page.locator('#age', { hasText: '2 h' }).waitFor()
+    assert.doesNotMatch(await page.locator('body').innerText(), /no (new )?price/i)
+  })
+
+  it('blames the database instead of saying that prices have stopped', async (t) => {
+    const script = moveClockEarlyIntoRound(t)
+    const world = new SampleNetwork({ nodes: 4, rounds: 6 })
+    world.stopDatabase({ rounds: 3 })
+    world.problems = [OVERDUE]
+    const { page } = await openDashboard(t, { browser: await openBrowser(), world, script })
     await page.locator('#proof[data-check=valid]').waitFor()
+    assert.match(await page.locator('#summary').innerText(), /^Database/)
+    await takeScreenshot(page, 'database-down')
+  })
+
+  it("doesn't repeat the node's report of overdue prices beside a new price", async (t) => {
+    const script = moveClockEarlyIntoRound(t)
+    const world = new SampleNetwork({ nodes: 4, rounds: 6 })
+    world.stop([], { rounds: 1 })
+    world.problems = [OVERDUE]
+    const { page } = await openDashboard(t, { browser: await openBrowser(), world, script })
+    await page.locator('#summary', { hasText: 'stopped' }).waitFor()
+    const proposal = world.propose(world.members[0] ?? assert.fail())
+    for (const member of world.members.slice(1)) world.sign(proposal, member)
+    world.commit(proposal)
+    await page.locator('#newest[data-state=current]').waitFor()
+    assert.doesNotMatch(await page.locator('body').innerText(), /stopped|overdue/)
+  })
+
+  it('counts the connections of a bootstrap node before the network starts', async (t) => {
+    const world = new SampleNetwork({ nodes: 5, rounds: 0, role: 'bootstrap' })
+    const links = world.members.map(({ peerId }) => ({ from: world.bootstrapPeer, to: peerId }))
+    world.described = { constants: null, pin: null, client: null, nodes: [], links }
+    const { page } = await openDashboard(t, { browser: await openBrowser(), world })
+    await page.locator('#summary', { hasText: '5 nodes connected' }).waitFor()
+    assert.doesNotMatch(await page.locator('#network').innerText(), /0 of 0|No nodes/)
+    await takeScreenshot(page, 'bootstrap-before-start')
   })
 
   it('counts nodes instead of signers on a bootstrap node without a list', async (t) => {

@@ -113,6 +113,7 @@ describe("a reader's fingerprint", { skip: WITHOUT_BROWSER }, () => {
     await assertOneBanner(page)
     await assertPrices(page, 'unchecked')
     assert.equal(page.url(), `${url}?pin=${WRONG_PIN}#price`)
+    assert.ok((await page.locator('#pin-problem').innerText()).includes(WRONG_PIN))
 
     for (const colorScheme of ['light', 'dark'] as const) {
       for (const viewport of [DESKTOP, PHONE]) {

@@ -18,14 +18,21 @@ import {
  * The page sends two kinds of request:
  * - A trusted fingerprint, with the node's description of its network. The worker responds with a `ConfirmedNetwork` and uses
  *   its rules for all further rows, or it responds with an error.
- * - A row. The worker responds with a `RowResult`. It uses `constants` only if no fingerprint has been confirmed.
+ * - A row. The worker responds with a `RowResult`. With `isPinned`, it uses those rules instead of `constants`.
  */
-export type WorkerRequest = PinnedVersions | { readonly row: RowToVerify; readonly constants: ReportedSettings | null }
+export type WorkerRequest = PinnedVersions | RowRequest
+
+interface RowRequest {
+  readonly row: RowToVerify
+  readonly constants: ReportedSettings | null
+  /** False in a network without a fingerprint to confirm. The node may have served one that had a fingerprint before. */
+  readonly isPinned: boolean
+}
 
 let getPinnedRules: PinnedRules['getRules'] | undefined
 
 self.addEventListener('message', ({ data: request }: MessageEvent<WorkerRequest>) => {
-  self.postMessage('pin' in request ? usePin(request) : verifyWithTrustedRules(request.row, request.constants))
+  self.postMessage('pin' in request ? usePin(request) : verifyWithTrustedRules(request))
 })
 
 function usePin(request: PinnedVersions): Result<ConfirmedNetwork> {
@@ -36,8 +43,8 @@ function usePin(request: PinnedVersions): Result<ConfirmedNetwork> {
   return confirmed
 }
 
-function verifyWithTrustedRules(row: RowToVerify, constants: ReportedSettings | null): RowResult {
-  if (getPinnedRules !== undefined) return verifyRow(row, getPinnedRules)
+function verifyWithTrustedRules({ row, constants, isPinned }: RowRequest): RowResult {
+  if (isPinned && getPinnedRules !== undefined) return verifyRow(row, getPinnedRules)
   const reportedRules = constants === null ? ANY_SIGNER_RULES : toReportedRules(constants)
   return verifyRow(row, () => reportedRules)
 }

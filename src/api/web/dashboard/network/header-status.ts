@@ -11,7 +11,7 @@ import {
 } from '../signers/signer-status.ts'
 import { type PageState, getSettings } from '../state/page-state.ts'
 import { showText } from '../ui/dom.ts'
-import { getSignerNoun, isUpToDate } from './node-condition.ts'
+import { describeSilentNodes, getSignerNoun, isUpToDate } from './node-condition.ts'
 
 interface HeaderStatus {
   readonly text: string
@@ -21,6 +21,7 @@ interface HeaderStatus {
 
 const PRICES_STOPPED = 'Prices have stopped'
 const NEEDS_ATTENTION: HeaderStatus = { text: 'This node needs attention', level: 'warn' }
+const DATABASE_DOWN: HeaderStatus = { text: 'Database unavailable', level: 'warn' }
 
 /** Updates the site header with the network's badge and a short status, such as `4 of 4 signers online`. */
 export function renderHeader(state: PageState): void {
@@ -52,7 +53,7 @@ export function describeOutage(state: PageState): string | undefined {
   const [latest] = state.rounds
   if (latest !== undefined && !isStarting(state)) {
     if (getSignerAvailability(state).onlineCount < minimumSigners) return PRICES_STOPPED
-    if (getFreshness(state) === 'old') stoppedPairs.add(latest.pair)
+    if (getFreshness(state) === 'old' && !state.mayLackRounds) stoppedPairs.add(latest.pair)
   }
 
   const [firstPair] = stoppedPairs
@@ -62,8 +63,13 @@ export function describeOutage(state: PageState): string | undefined {
 }
 
 function getNodesStatus(state: PageState): HeaderStatus {
+  const isUnreadable = getPriceProblems(state).some(({ code }) => code === 'unreadable')
+  if (state.network?.outage || isUnreadable) return DATABASE_DOWN
   if (getReadinessProblems(state).local.length > 0) return NEEDS_ATTENTION
   if (getPriceProblems(state).some(({ code }) => code !== 'overdue')) return NEEDS_ATTENTION
+
+  const silentNodes = describeSilentNodes(state)
+  if (silentNodes !== undefined) return { text: silentNodes, level: 'good' }
 
   const { signers, offline, onlineCount, conditions } = getSignerAvailability(state)
   const notSigningCount = signers.filter((signer) => !offline.includes(signer) && isNotSigning(state, signer)).length

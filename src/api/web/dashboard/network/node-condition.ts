@@ -75,6 +75,17 @@ export function summarizeNetwork(
   return groups.length === 0 ? 'No nodes yet' : groups.join('; ')
 }
 
+/**
+ * Counts the connections of a bootstrap node that knows no signers, and has received no status. Nodes only send one
+ * once their network has started. Returns undefined in any other situation.
+ */
+export function describeSilentNodes(state: PageState): string | undefined {
+  const { network, nodes, selfPeerId } = state
+  if (getSignerNoun(state) !== 'node' || nodes.size > 0) return undefined
+  const connectedCount = listConnectedPeers(selfPeerId ?? '', network?.links).length
+  return connectedCount === 0 ? 'No nodes yet' : `${formatCount(connectedCount, 'node')} connected`
+}
+
 function summarizeSigners(conditions: readonly NodeCondition[], noun: string): string {
   const phrases = [`${conditions.filter(isOnline).length} of ${formatCount(conditions.length, noun)} online`]
   for (const problem of ['behind', 'unknown', 'unconnected', 'gone'] as const) {

@@ -1,7 +1,7 @@
 import { isExchange, splitSignedSource } from '../../../../core/sources/exchanges.ts'
 import { formatCount, formatList } from '../../../../lib/text.ts'
 import { UNISWAP } from '../../../../protocol/uniswap-v3.ts'
-import { getSignersAt } from '../signers/signer-status.ts'
+import { getCurrentSigners } from '../signers/signer-status.ts'
 import type { PageState } from '../state/page-state.ts'
 import { el, getElement, patchChildren } from '../ui/dom.ts'
 import { formatInterval } from '../ui/time-format.ts'
@@ -20,7 +20,7 @@ export function renderIntro(state: PageState): void {
 
 /** Builds a sentence that tells a first-time visitor where the price comes from and who vouches for it. */
 export function describeNetwork(state: PageState): readonly IntroFragment[] {
-  const { network, nowMs } = state
+  const { network } = state
   if (!network?.constants) return []
   const { intervalMs, minimumSigners, source } = network.constants
   const schedule = `Every ${formatInterval(intervalMs)}, `
@@ -30,7 +30,7 @@ export function describeNetwork(state: PageState): readonly IntroFragment[] {
     { emphasis: describeSources(sourceNames, network.simulated) },
   ]
 
-  const signerCount = getSignersAt(state, nowMs)?.length
+  const signerCount = getCurrentSigners(state)?.length
   const isOpenNetwork = signerCount === undefined
   if (isOpenNetwork) {
     const quorum = { emphasis: formatCount(minimumSigners, 'signature') }

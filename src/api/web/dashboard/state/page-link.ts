@@ -58,6 +58,12 @@ export function pushLinkChanges(changes: LinkChanges): void {
   if (url.href !== location.href) history.pushState(null, '', url)
 }
 
+/** Applies the changes to the page's URL, without a new entry in the browser's history. */
+export function replaceLinkChanges(changes: LinkChanges): void {
+  const url = buildPageUrl(changes)
+  if (url.href !== location.href) history.replaceState(null, '', url)
+}
+
 /** Formats a time for a URL, for example as `2026-12-03T14:05Z`. Seconds are included unless they are zero. */
 export function formatLinkTime(timeMs: number): string {
   return new Date(timeMs).toISOString().replace(/(?::00)?\.000Z$/, 'Z')

@@ -1,0 +1,100 @@
+/** The dialog that looks up the price at a time, for a link or for "Go to date". */
+
+import { toSentence } from '../../../../lib/text.ts'
+import { getRoundAt } from '../../../../protocol/statement.ts'
+import type { ApiJson } from '../../../schemas/api-schemas.ts'
+import { formatError } from '../state/api-client.ts'
+import type { RoundPrice } from '../state/api-types.ts'
+import { getLastPastDueRound } from '../state/missing-rounds.ts'
+import { formatLinkTime } from '../state/page-link.ts'
+import { type Page, getSettings } from '../state/page-state.ts'
+import { type Content, el } from '../ui/dom.ts'
+import { createButton, createParagraph } from '../ui/elements.ts'
+import { localizeMessage } from '../ui/format.ts'
+import { formatDateTime } from '../ui/time-format.ts'
+import { fetchPriceAt, getPriceDialog } from './price-dialog.ts'
+
+const REPEAT_DELAY_MS = 2_000
+
+const FUTURE_MESSAGE = 'This time is in the future, so it has no price yet.'
+const UNWRITTEN_MESSAGE = 'The round of this time has no price yet. This dialog keeps checking.'
+
+/** The times of the prices before and after a time that has none. */
+type NearestPrices = Partial<Pick<ApiJson<'Problem'>, 'before' | 'after'>>
+
+interface FoundPrice {
+  readonly price: RoundPrice
+  /** The time for which a link shows this price. */
+  readonly linkTimeMs: number
+}
+
+type Answer = { readonly isFinal: boolean } & (FoundPrice | { readonly explanation: Content })
+
+/**
+ * Opens a dialog with the price that was current at a time, and asks the node again until the answer is final.
+ *
+ * @param endMs - the end of the second or minute that the user has typed. Tables cut a price's time off, so a price
+ *   from within that period is opened at its own time.
+ */
+export function openPriceAtTime({ openDialog }: Page, timeMs: number, endMs = timeMs): void {
+  let answer: Answer = { isFinal: false, explanation: createParagraph('Loading…') }
+  let nextLookupMs = 0
+
+  async function updateAnswer(page: Page): Promise<void> {
+    nextLookupMs = Infinity
+    answer = await lookUp(page, timeMs, endMs)
+    if (!answer.isFinal) nextLookupMs = Date.now() + REPEAT_DELAY_MS
+    page.update({})
+  }
+
+  // The page renders every second, and only while the dialog is open does that call this function.
+  openDialog((page) => {
+    if (Date.now() >= nextLookupMs) void updateAnswer(page)
+    if ('price' in answer) return getPriceDialog(page, answer.price, answer.linkTimeMs)
+    return { title: `${page.pair}\n${formatDateTime(timeMs)}`, body: answer.explanation }
+  })
+}
+
+async function lookUp(page: Page, timeMs: number, endMs: number): Promise<Answer> {
+  const [latest] = page.rounds
+  // This computer's clock may be a few seconds behind the latest price.
+  const isFuture = timeMs > page.nowMs && (latest === undefined || timeMs > Date.parse(latest.time))
+  if (isFuture) return explainNoPrice(page, FUTURE_MESSAGE, { before: latest?.time ?? null })
+
+  const requestedRound = getRoundAt(timeMs, getSettings(page).intervalMs)
+  const hasReachedRound = latest !== undefined && latest.round >= requestedRound
+  try {
+    const { price, linkTimeMs } = await findPrice(page.pair, timeMs, endMs)
+    if (price.final || price.round === requestedRound || hasReachedRound) {
+      return { price, linkTimeMs, isFinal: price.final }
+    }
+    return explainNoPrice(page, UNWRITTEN_MESSAGE, { before: price.time })
+  } catch (error) {
+    const nearest = ((error as Error).cause ?? {}) as NearestPrices
+    const isStillDue = nearest.after === null && requestedRound > getLastPastDueRound(page)
+    const reason = isStillDue ? UNWRITTEN_MESSAGE : toSentence(localizeMessage(formatError(error)))
+    return explainNoPrice(page, reason, nearest)
+  }
+}
+
+async function findPrice(pair: string | null, timeMs: number, endMs: number): Promise<FoundPrice> {
+  if (endMs > timeMs) {
+    // If this request fails, the next one reports why, with the time that the user has typed.
+    const price = await fetchPriceAt(pair, endMs).catch(() => undefined)
+    if (price !== undefined) return { price, linkTimeMs: Math.max(timeMs, Date.parse(price.time)) }
+  }
+  return { price: await fetchPriceAt(pair, timeMs), linkTimeMs: timeMs }
+}
+
+/** Shows why there is no price, with buttons for the nearest prices. Only a later price shows that none will follow. */
+function explainNoPrice({ navigate }: Page, reason: string, { before, after }: NearestPrices): Answer {
+  const createPriceButton = (label: string, time: string): HTMLElement => {
+    const timeMs = Date.parse(time)
+    return createButton(`${label}: ${formatDateTime(timeMs)}`, () => navigate({ at: formatLinkTime(timeMs) }))
+  }
+  const buttons = el('p', { class: 'actions' }, [
+    before && createPriceButton('Last price before', before),
+    after && createPriceButton('First price after', after),
+  ])
+  return { isFinal: typeof after === 'string', explanation: [createParagraph(reason), buttons] }
+}

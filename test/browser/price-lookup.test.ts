@@ -1,0 +1,71 @@
+import assert from 'node:assert/strict'
+import { type TestContext, describe, it } from 'node:test'
+import type { Page } from 'playwright-core'
+import { WITHOUT_BROWSER, openBrowser } from '../helpers/browser/chromium.ts'
+import { openDashboard, takeScreenshot } from '../helpers/browser/dashboard-browser.ts'
+import { moveClockEarlyIntoRound } from '../helpers/browser/round-clock.ts'
+import { SampleNetwork } from '../helpers/browser/sample-network.ts'
+import { INTERVAL_MS } from '../helpers/protocol/statements.ts'
+
+async function openInUtc(t: TestContext, world: SampleNetwork, script = ''): Promise<Page> {
+  return (await openDashboard(t, { browser: await openBrowser(), world, script, context: { timezoneId: 'UTC' } })).page
+}
+
+async function goToDate(page: Page, timeMs: number): Promise<void> {
+  await page.getByRole('button', { name: 'Go to date' }).click()
+  await page.fill('#at', new Date(timeMs).toISOString().slice(0, 'YYYY-MM-DDThh:mm'.length))
+  await page.getByRole('button', { name: 'Show price' }).click()
+}
+
+function waitForPrice(page: Page, id: string): Promise<void> {
+  return page.locator(`dialog[open] .actions a[href="v1/prices/${id}/receipt"]`).waitFor()
+}
+
+describe('the dialog with the price at a time', { skip: WITHOUT_BROWSER }, () => {
+  it('waits for a round that is not written yet, and then agrees with its link', async (t) => {
+    const script = moveClockEarlyIntoRound(t)
+    const world = new SampleNetwork({ nodes: 4, rounds: 6 })
+    world.stop([], { rounds: 0 })
+    let isFinal = false
+    const getPriceAt = world.table.getPriceAt.bind(world.table)
+    t.mock.method(world.table, 'getPriceAt', async (query: Parameters<typeof getPriceAt>[0]) => {
+      return { ...(await getPriceAt(query)), isFinal }
+    })
+    const page = await openInUtc(t, world, script)
+    await goToDate(page, (world.newest + 1) * INTERVAL_MS)
+    const dialog = page.locator('dialog[open]')
+    await dialog.getByText('no price yet').waitFor()
+    assert.doesNotMatch(await dialog.innerText(), /\$|✓/)
+    await takeScreenshot(page, 'lookup-unwritten')
+
+    const { id } = world.commitNext('3111.11')
+    await waitForPrice(page, id)
+    await dialog.getByText('not final yet').waitFor()
+    isFinal = true
+    await dialog.getByText('not final yet').waitFor({ state: 'detached' })
+    await page.reload()
+    await waitForPrice(page, id)
+  })
+
+  it('says that a time is in the future, even if only by seconds', async (t) => {
+    const script = moveClockEarlyIntoRound(t)
+    const page = await openInUtc(t, new SampleNetwork({ nodes: 4, rounds: 3 }), script)
+    await page.clock.setFixedTime(Date.now())
+    await page.goto(`${page.url()}?at=${new Date(Date.now() + 55_000).toISOString()}`)
+    await page.locator('dialog[open]').getByText('in the future').waitFor()
+    await takeScreenshot(page, 'lookup-future')
+  })
+
+  it('has its own URL if it was opened from a row', async (t) => {
+    const world = new SampleNetwork({ nodes: 4, rounds: 6 })
+    const { id, time } = world.getRound('ETH-USD', world.newest - 2)
+    const page = await openInUtc(t, world)
+    await page.locator(`#rounds tr[data-key="${world.newest - 2}"] button`).click()
+    await waitForPrice(page, id)
+    assert.equal(new URL(page.url()).searchParams.get('at'), time)
+    await page.reload()
+    await waitForPrice(page, id)
+    await page.keyboard.press('Escape')
+    await page.waitForURL(({ search }) => search === '?pair=ETH-USD')
+  })
+})
