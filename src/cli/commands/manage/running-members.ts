@@ -28,7 +28,7 @@ export function assertEnoughRunningMembers(membership: Membership, change: Netwo
   const { members } = change
   const missing = members.filter(({ signer }) => !running.has(signer))
   const wouldSmallerQuorumHelp = countRunning(change) >= getMajority(members.length)
-  const alternative = wouldSmallerQuorumHelp ? `, or propose the change with --minimum ${countRunning(change)}` : ''
+  const alternative = wouldSmallerQuorumHelp ? ', or agree on a smaller quorum with --minimum' : ''
   throw new CommandError(
     [
       `nothing was approved. After this change, the next one would need ${getApprovalsNeeded(change)} of ${members.length} ` +
