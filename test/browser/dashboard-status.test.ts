@@ -55,6 +55,7 @@ describe('what the dashboard says about the network', { skip: WITHOUT_BROWSER },
   })
 
   it('names the time of a signed change, and keeps the old signers with the old quorum until the node reports both', async (t) => {
+    const script = moveClockEarlyIntoRound(t)
     const world = new SampleNetwork({ nodes: 5, rounds: 3 })
     const signers = world.members.map(({ address }, index) => (index < 4 ? address : `${address}@${world.newest}-`))
     const startTime = formatApiTime(world.newest * INTERVAL_MS)
@@ -69,12 +70,18 @@ describe('what the dashboard says about the network', { skip: WITHOUT_BROWSER },
       clockOffsetMs: Date.now() - Date.parse(sentTime) + 5_000,
       waitingChanges: [message],
     }
-    const { page } = await openDashboard(t, { browser: await openBrowser(), world, context: { viewport: PHONE } })
+    const { page } = await openDashboard(t, {
+      browser: await openBrowser(),
+      world,
+      script,
+      context: { viewport: PHONE },
+    })
     assert.match(
       await page.locator('#waiting-changes').innerText(),
       new RegExp(`at [^T]*\\d:\\d\\d.*: add ${applicant}. Signed by .oslo`),
     )
     assert.equal(await measureOverflow(page), 0)
+    assert.match(await page.locator('#round-steps').innerText(), /5 of 5/)
     await takeScreenshot(page, 'signed-change')
     await page.locator('#summary').click()
     assert.match(await page.locator('#settings').innerText(), /3 of 4 signers/)

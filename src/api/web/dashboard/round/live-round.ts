@@ -5,7 +5,13 @@
 
 import { getRoundAt } from '../../../../protocol/statement.ts'
 import { type NodeCondition, isOnline } from '../network/node-condition.ts'
-import { getPriceProblems, getSignerAvailability, isNotSigning, isStarting } from '../signers/signer-status.ts'
+import {
+  getPriceProblems,
+  getSignerAvailability,
+  getSignersAt,
+  isNotSigning,
+  isStarting,
+} from '../signers/signer-status.ts'
 import type { PendingStatement, RoundJson } from '../state/api-types.ts'
 import { type PageState, getSettings, getQuietLeftMs } from '../state/page-state.ts'
 
@@ -89,13 +95,14 @@ export function getLiveRound(state: PageState): LiveRound | null {
   const sourceDelayMs = getSourceDelayMs(state)
   if (sourceDelayMs === undefined) return null
   const { intervalMs, minimumSigners } = getSettings(state)
-  const availability = getSignerAvailability(state)
 
   // Choose the round to show.
-  const hasTooFewOnline = availability.onlineCount < minimumSigners
+  const hasTooFewOnline = getSignerAvailability(state).onlineCount < minimumSigners
   const dueRound = getRoundAt(state.nowMs - sourceDelayMs - GRACE_MS, intervalMs)
   const knownStatements = listKnownStatements(state)
   const number = chooseRound(state, knownStatements, { dueRound, hasTooFewOnline })
+  // Around a change of the members, that round has other signers than the node's latest report.
+  const availability = getSignerAvailability(state, getSignersAt(state, number * intervalMs))
 
   // Work out how far it has progressed.
   const statements = knownStatements.filter(({ round }) => round === number)
