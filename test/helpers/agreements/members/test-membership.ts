@@ -58,7 +58,7 @@ export function testNetwork(quorum: number, size: number, onlineCount = size): M
   return testMembership({
     current,
     electors,
-    members: members.map((member) => ({ ...member, fromRound: round(0), toRound: round(0) })),
+    members: members.map(({ signer, name }) => ({ signer, name, fromRound: round(0), toRound: round(0) })),
     online: electors.slice(1, onlineCount),
     needed: getApprovalsNeeded(current),
   })

@@ -22,6 +22,10 @@ function check(membership: Membership, propose: Propose): void {
   assertEnoughRunningMembers(membership, propose(membership).change)
 }
 
+function getQuorumAfterReplacement(membership: Membership, quorum?: number): number {
+  return replaceMember(membership, second, applicant, quorum).change.minimum
+}
+
 describe('a change after which the running members could not approve another one', () => {
   const refused: Record<string, readonly [Membership, Propose]> = {
     'a single node that adds a mistyped address': [testNetwork(1, 1), (state) => addMembers(state, [mistyped])],
@@ -95,13 +99,11 @@ describe('the proposed quorum', () => {
   })
 
   it('is never raised to all members by a replacement, unless the operator asks for that', () => {
-    const getQuorum = (membership: Membership, quorum?: number): number =>
-      replaceMember(membership, second, applicant, quorum).change.minimum
     const networks = [testNetwork(1, 2), testNetwork(2, 3), testNetwork(3, 3), testNetwork(2, 4)]
     assert.deepEqual(
-      networks.map((membership) => getQuorum(membership)),
+      networks.map((membership) => getQuorumAfterReplacement(membership)),
       [1, 2, 3, 3],
     )
-    assert.equal(getQuorum(testNetwork(2, 3), 3), 3)
+    assert.equal(getQuorumAfterReplacement(testNetwork(2, 3), 3), 3)
   })
 })
