@@ -179,10 +179,10 @@ describe('sql/restore-database.sh', { skip, timeout: 480_000 }, () => {
   }
 
   it('restores more large objects than one transaction can lock', async (t) => {
-    const batches = Array.from({ length: 20 }, () => "SELECT lo_from_bytea(0, 'x') FROM generate_series(1, 1000)")
+    const batches = Array.from({ length: 40 }, () => "SELECT lo_from_bytea(0, 'x') FROM generate_series(1, 1000)")
     const { shell, url } = await loseServer(t, RECIPES.Helm.backUp, batches)
     await shell.succeed(RECIPES.Helm.restore, url)
-    assert.deepEqual(await query(url, 'SELECT count(*)::int FROM pg_largeobject'), [{ count: 20_000 }])
+    assert.deepEqual(await query(url, 'SELECT count(*)::int FROM pg_largeobject'), [{ count: 40_000 }])
   })
 
   it('keeps other roles out of the database until it is complete', async (t) => {
