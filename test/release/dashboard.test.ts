@@ -203,9 +203,18 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
   it('does not announce the selected day again when earlier months are loaded', async (t) => {
     const { page } = await open(t, new SampleNetwork({ rounds: 3 }))
     await page.route('**/v1/prices/daily?*', async (route) => {
-      const day = new URL(route.request().url()).searchParams.get('from')
+      const from = new URL(route.request().url()).searchParams.get('from') ?? ''
+      const nextDay = new Date(Date.parse(from) + 86_400_000).toISOString().slice(0, 10)
       const prices = { open: '1', high: '1', low: '1', close: '1', closeId: null }
-      await route.fulfill({ json: { days: [{ day, ...prices, rounds: 1, missing: 0, final: true, signed: true }] } })
+      const summary = { ...prices, rounds: 1, missing: 0, final: true, signed: true }
+      await route.fulfill({
+        json: {
+          days: [
+            { day: nextDay, ...summary },
+            { day: from, ...summary },
+          ],
+        },
+      })
     })
     await page.locator('#past').click()
     const heading = await page.locator('.day h3').elementHandle()
