@@ -12,6 +12,7 @@ import {
 } from '../../../agreements/members/network-descriptions.ts'
 import { SETTING_CONFLICT_ADVICE } from '../../../agreements/members/setting-conflicts.ts'
 import { type NetworkChange, getChangeId } from '../../../protocol/members/network-version.ts'
+import { getSkippedAdoptionWarnings } from './first-change.ts'
 import { getOlderReleaseWarnings } from './older-members.ts'
 
 /** Lists the risks that an operator should know before approving a change. */
@@ -24,6 +25,7 @@ export function getApprovalWarnings(membership: Membership, change: NetworkChang
     ...describeEarlierApprovals(membership, getChangeId(change)),
     ...describeFormerApprovals(membership, getChangeId(change)),
     ...getRetiredKeyWarnings(membership, change),
+    ...getSkippedAdoptionWarnings(membership, change),
     ...getOlderReleaseWarnings(membership, change),
     ...getMissingStatusWarnings(membership),
     ...getSettingConflictWarnings(membership),

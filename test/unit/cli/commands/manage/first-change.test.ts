@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { Membership } from '../../../../../src/agreements/members/membership.ts'
+import { getApprovalWarnings } from '../../../../../src/cli/commands/manage/approval-warnings.ts'
 import { adoptSettings, findSettingsToAdopt } from '../../../../../src/cli/commands/manage/first-change.ts'
 import { addMembers, changeSettings, removeMembers } from '../../../../../src/cli/commands/manage/propose-change.ts'
 import { CommandError } from '../../../../../src/cli/errors.ts'
@@ -36,6 +37,17 @@ describe("a static network's first change", () => {
   it('joins an operator who has proposed it already, as one with release 2.0 does', () => {
     const pending = [testPendingChange({ id: getChangeId(addition), change: addition })]
     assert.equal(findSettingsToAdopt({ ...four, pending }, addition), undefined)
+  })
+
+  it('warns if a signer has proposed its own removal, after which its key could forge the earlier prices', () => {
+    const two = staticNetwork(2, 2)
+    const removal = removeMembers(two, [second]).change
+    const proposal = testPendingChange({ id: getChangeId(removal), change: removal })
+    const mentionsAdoption = (membership: Membership): boolean =>
+      getApprovalWarnings(membership, removal).some((warning) => warning.includes('--adopt'))
+    assert.equal(mentionsAdoption({ ...two, pending: [proposal] }), true)
+    assert.equal(mentionsAdoption(two), false)
+    assert.equal(mentionsAdoption({ ...two, pending: [{ ...proposal, comesFirst: true }] }), false)
   })
 
   it('removes a stolen key immediately, unless that lowers the quorum to 1', () => {
