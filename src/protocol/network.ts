@@ -23,6 +23,8 @@ export interface SettingsByRound extends Pick<NetworkSettings, 'network' | 'inte
    * sign) and being restricted to a list.
    */
   readonly signers: SignerSet
+  /** True if the static configuration from before the first version is unknown, so that `at` infers the quorum of those rounds. */
+  readonly isEarlierQuorumAssumed?: boolean
   /** Returns an immutable object. Rounds with the same settings share the same object. */
   at(round: Round): NetworkSettings
   /** Returns a signer's display name, if it has one. Other people choose these names, so treat them as untrusted. */

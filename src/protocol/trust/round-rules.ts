@@ -32,6 +32,7 @@ export function createSettingsByRound({ chain: getChain, configured }: SettingsS
     network,
     intervalMs,
     maximumSigners,
+    isEarlierQuorumAssumed: configured === undefined,
     // The newest version also lists former members, so it covers all rounds.
     signers: {
       get open() {

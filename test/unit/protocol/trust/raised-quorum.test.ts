@@ -7,6 +7,7 @@ import { computePinnedRules, verifyRow } from '../../../../src/api/web/dashboard
 import { PriceError, latestPrice } from '../../../../src/client/index.ts'
 import { isErr, unwrap } from '../../../../src/lib/result.ts'
 import { getPastSettingsOfNewNode } from '../../../../src/node/settings/past-settings.ts'
+import type { VersionChain } from '../../../../src/protocol/members/version-chain.ts'
 import { toSignedVersionJson } from '../../../../src/protocol/members/version-json.ts'
 import type { PriceRulesLookup } from '../../../../src/protocol/price-rules.ts'
 import { validateRow } from '../../../../src/protocol/row-validity.ts'
@@ -55,6 +56,14 @@ function isAcceptedRow(row: ProvedPrice, getRules: PriceRulesLookup): boolean {
   return !isErr(validateRow(toAttestation(row), getRules, { wasAccepted: false }))
 }
 
+/** Returns the rules for stored and synced rows of a node that has joined after all of these prices. */
+function getRulesOfNewMember(chain: VersionChain): PriceRulesLookup {
+  const clock = new ManualClock({ wallMs: Math.max(...cases.map(({ row }) => Date.parse(row.observedTime))) })
+  const getChain = () => chain
+  return getPastSettingsOfNewNode({ clock, settings: createSettingsByRound({ chain: getChain }), versions: getChain })
+    .rowRules
+}
+
 describe('a history whose first version has raised the quorum', () => {
   for (const { name, verdict, row } of cases) {
     it(`${verdict}: ${name}`, async () => {
@@ -67,6 +76,7 @@ describe('a history whose first version has raised the quorum', () => {
           client: await isAcceptedByClient(row),
           pushAndAudit: isAcceptedRow(row, createTrust(trustVersions(RAISED_CHAIN)).getRules),
           browserPeer: isAcceptedRow(row, createRowRules(settings)),
+          newMember: isAcceptedRow(row, getRulesOfNewMember(RAISED_CHAIN)),
         },
         {
           receipt: verdict,
@@ -75,6 +85,7 @@ describe('a history whose first version has raised the quorum', () => {
           client: isValid,
           pushAndAudit: isValid,
           browserPeer: isValid,
+          newMember: isValid,
         },
       )
     })
@@ -89,10 +100,11 @@ describe('a history whose first version has raised the quorum', () => {
     assert.equal(await checkReceipt(writeReceipt(doubtful, TEST_CHAIN.map(toSignedVersionJson))), 'invalid')
   })
 
-  it('lets a new member sync the valid prices, but not the one that is not checked', () => {
-    const { rowRules } = getPastSettingsOfNewNode({ clock: new ManualClock(), settings, versions: () => RAISED_CHAIN })
-    const valid = cases.filter(({ verdict }) => verdict === 'valid')
-    assert.ok(valid.every(({ row }) => isAcceptedRow(row, rowRules)))
-    assert.equal(isAcceptedRow(doubtful, rowRules), false)
+  it('lets a new member sync the prices of a single node that has grown with its first version', () => {
+    const { version, ...signed } = RAISED_CHAIN[0] ?? assert.fail()
+    const members = version.members.filter(({ fromRound }) => fromRound === 0 || fromRound === version.firstRound)
+    const grownChain = [{ ...signed, version: { ...version, members } }]
+    const { row } = cases.find(({ name }) => name.startsWith('one current key')) ?? assert.fail()
+    assert.equal(isAcceptedRow(row, getRulesOfNewMember(grownChain)), true)
   })
 })
