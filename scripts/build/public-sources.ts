@@ -31,6 +31,7 @@ const PYTHON_FILES: readonly string[] = [
   '_median.py',
   '_merkle_tree.py',
   '_next_address.py',
+  '_node_cursors.py',
   '_old_round_events.py',
   '_past_prices.py',
   '_pinned_trust.py',

@@ -24,12 +24,12 @@ from test_past import FIRST, LAST, OPTIONS, ROUNDS, ROWS, Nodes, create_row
 
 class FinalRoundsTest(unittest.TestCase):
     def setUp(self) -> None:
-        # Each node's cursor, or the error of a request for it.
-        self.cursors: dict[str, int | NodeError] = {}
+        # Each node's cursor, the error of a request for it, or None if the node serves none.
+        self.cursors: dict[str, int | NodeError | None] = {}
         for module, name, value in (
             (_final_round_checker, "_CHECK_SECONDS", 0.01),
             (_final_round_checker, "_MAX_REREAD_ROUNDS", 15),
-            (_final_round_checker, "request_json", self.request_cursor),
+            (_final_round_checker, "fetch_cursor", self.fetch_cursor),
             # A check then needs several steps.
             (_final_round_checker, "_PAGES_PER_STEP", 2),
             (_price_pages, "_INITIAL_PAGE_SIZE", 5),
@@ -43,11 +43,11 @@ class FinalRoundsTest(unittest.TestCase):
         self.addCleanup(self.nodes.server_close)
         self.addCleanup(self.nodes.shutdown)
 
-    def request_cursor(self, url: str, timeout: float) -> Any:
-        cursor = self.cursors.get(url.split("/")[3], 0)
+    def fetch_cursor(self, node: str, timeout: float) -> int | None:
+        cursor = self.cursors.get(node.split("/")[3], 0)
         if isinstance(cursor, NodeError):
             raise cursor
-        return {"firstOpenRound": cursor}
+        return cursor
 
     def watch_with_hole(self, *other_names: str, **options: Any) -> Iterator[Price]:
         """Starts to watch while all nodes have only the newest round. The node `honest` then gets the other rounds."""
@@ -62,7 +62,7 @@ class FinalRoundsTest(unittest.TestCase):
         self.assertEqual([price.round for price in islice(prices, ROUNDS - 1)], list(range(FIRST, LAST)))
 
     def test_needs_only_one_honest_node(self) -> None:
-        self.cursors.update(ahead=10**30, old=NodeError("unreachable", "not found", status=404))
+        self.cursors.update(ahead=10**30, old=None)
         problems: list[NodeProblem] = []
         prices = self.watch_with_hole("ahead", "stuck", "old", on_problem=problems.append)
         self.cursors["honest"] = LAST

@@ -9,6 +9,8 @@ export interface VectorNode {
   readonly rows?: readonly string[]
   /** The names of the rows at `/v1/prices/provisional`. */
   readonly provisional?: readonly string[]
+  /** The response of `/v1/prices/finality`. Without it, the node doesn't serve that route. */
+  readonly firstOpenRound?: number
   /** If true, the node lists all of its rows whatever the parameter `to` is. */
   readonly ignoresEnd?: boolean
   /** The number of rows on each page. By default, it is the parameter `limit`. */
@@ -60,6 +62,9 @@ export function respond(vectors: CallVectors, node: VectorNode, { pathname, sear
   const getRows = (names: readonly string[]): readonly CallVectors['rows'][string][] =>
     names.map((name) => vectors.rows[name] ?? {})
 
+  if (node.firstOpenRound !== undefined && pathname === '/v1/prices/finality') {
+    return Response.json({ firstOpenRound: node.firstOpenRound })
+  }
   if (node.rows !== undefined && pathname === '/v1/prices/provisional') {
     return Response.json({
       prices: getRows(node.provisional ?? []).map((row) => Object.assign({ provisional: true }, row)),

@@ -38,7 +38,7 @@ async function runCase(callCase: CallCase): Promise<CallOutcome> {
     nodes: urls,
     onProblem: (problem) => problems.push(problem),
     async fetch(url) {
-      if (failingUrls.delete(url)) return new Response(null, { status: 503 })
+      if (failingUrls.delete(url.replace(/\?$/, ''))) return new Response(null, { status: 503 })
       const node = callCase.nodes[urls.findIndex((nodeUrl) => url.startsWith(nodeUrl))] ?? assert.fail(url)
       return respond(vectors, node, new URL(url))
     },
