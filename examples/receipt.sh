@@ -22,8 +22,16 @@ PATH=$PWD/node_modules/.bin:$PATH
 command=$(command -v gossip-price || command -v ./dist/main.js) || fail "gossip-price is not installed: see the top of $0"
 
 # The id is the fifth column, after the time, pair, price and round.
-id=$(curl -fsS --max-time 30 "$prices/latest?format=csv&pair=$pair" | sed 1d | cut -d , -f 5)
-[ -n "$id" ] || fail "$node has no price for $pair"
+find_id() {
+  curl -fsS --max-time 30 "$prices/latest?format=csv&pair=$pair$1" | sed 1d | cut -d , -f 5
+}
+
+id=$(find_id '')
+if [ -z "$id" ]; then
+  last_id=$(find_id '&maxAgeMs=1000000000000')
+  [ -n "$last_id" ] || fail "$node has no price for $pair"
+  fail "the last price for $pair is stale. If you want a receipt for it anyway, download $prices/$last_id/receipt"
+fi
 
 trap 'rm -f "$file"' EXIT
 curl -fsS --max-time 30 -o "$file" "$prices/$id/receipt" || fail "failed to download the receipt from $prices/$id/receipt"

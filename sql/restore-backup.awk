@@ -197,8 +197,8 @@ function insert_missing_rows(table_name) {
   print "END $$;"
 }
 
-# Without any report, the clock would make the rounds since the dump final. A network that is new here then gets the same placeholder
-# as from `resync`, with the cursor at the end of the dump's signed days.
+# A dump of release 1.3 or earlier has no reports. A network that is new here then gets a row that only stores its cursor, at the end
+# of the dump's signed days.
 function add_placeholders() {
   print "INSERT INTO pg_temp.dump_signer_quiet_periods (network, signer, seconds, since_time, complete_until, reported_time, final_until)"
   print "SELECT network, '0x' || repeat('0', 40), 30, 'epoch', 'epoch', 'epoch', ("
@@ -210,7 +210,7 @@ function add_placeholders() {
 }
 
 # Rounds that were final in the dump are final here too. For a dump of release 1.3 or earlier, the signed days count instead. If no node
-# has used this database, the dump's reports keep the clock from making the rounds since the dump final.
+# has used this database, the dump's reports are copied, because they store the cursor.
 function restore_cursor() {
   print "DELETE FROM pg_temp.dump_signer_quiet_periods WHERE reported_time IS NULL;"
   print "UPDATE public.signer_quiet_periods AS node SET final_until = greatest(final_until, coalesce("

@@ -8,7 +8,7 @@ export const WRITER_PRIVILEGES: Readonly<Record<string, readonly string[]>> = {
   SELECT: ['undisputed_prices', 'excluded_statements', 'price_finality', 'gossip_price_migrations'],
   EXECUTE: [
     'first_open_rounds',
-    'first_open_round_by_clock',
+    'stale_price_age',
     'skip_signed_days',
     'is_sign_data',
     'start_of_day',

@@ -29,7 +29,7 @@ export interface TroubledNetworkOptions {
 
 /** Real nodes that share a manual clock. It moves only while a test is waiting, so minutes pass in milliseconds. */
 export interface TroubledNetwork {
-  /** Starts at noon tomorrow, so that the database's clock has made none of its rounds final. */
+  /** Starts at noon tomorrow, so that the database's clock is never ahead. */
   readonly clock: ManualClock
   readonly sourceUrl: string
   /** Sets how the price source responds. Its `Date` header follows {@link clock}. */

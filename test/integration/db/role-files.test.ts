@@ -11,7 +11,7 @@ import { type HostedPostgres, startHostedPostgres } from '../../helpers/db/hoste
 import { createHistory } from '../../helpers/db/old-rows.ts'
 import { query } from '../../helpers/db/postgres-server.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
-import { getOutcomeKinds, openPriceTable } from '../../helpers/db/price-tables.ts'
+import { allowOldPrices, getOutcomeKinds, openPriceTable } from '../../helpers/db/price-tables.ts'
 import { defer } from '../../helpers/defer.ts'
 import { Document, readRepositoryFile } from '../../helpers/documents.ts'
 
@@ -91,10 +91,11 @@ describe('the role files, with nothing granted to PUBLIC', () => {
   })
 
   it('let the writer merge a backup, and the reader read, verify and dump everything', { skip }, async (t) => {
-    const { getUrl } = await startWithoutPublicGrants(t)
+    const { adminUrl, getUrl } = await startWithoutPublicGrants(t)
     const { succeed } = await openShell(t)
     await succeed(BACK_UP, (await createHistory(t)).url)
     await succeed(MANUAL.getBlock('## Merge a backup'), getUrl('writer'))
+    await allowOldPrices({ url: adminUrl })
 
     const views = (await readSchema()).filter(({ type }) => type === 'VIEW').map(({ name }) => name)
     for (const source of [...views, `daily_prices('Asia/Tokyo')`, `daily_prices('UTC', '00:00', '12:00')`]) {
@@ -166,7 +167,7 @@ describe('a node that cannot write', () => {
     await runRoleFile('writer')
     await runRoleFile('reader')
     await writePrice(t, getUrl('writer'))
-    assert.equal((await query(getUrl('reader'), 'SELECT * FROM current_price')).length, 1)
+    await assert.rejects(query(getUrl('reader'), 'SELECT * FROM current_price'), { code: 'GP002' })
     const ownersTriggers = `SELECT FROM pg_proc WHERE prosecdef AND prorettype = 'trigger'::regtype AND has_function_privilege(oid, 'EXECUTE')`
     assert.deepEqual(await query(getUrl('reader'), ownersTriggers), [])
   })

@@ -8,7 +8,7 @@ import { WITHOUT_POOLER, startPooler } from '../../helpers/db/pgbouncer.ts'
 import { query } from '../../helpers/db/postgres-server.ts'
 import { startOwnPostgres } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
-import { openPriceTable } from '../../helpers/db/price-tables.ts'
+import { makePastRoundsFinal, openPriceTable } from '../../helpers/db/price-tables.ts'
 import { defer } from '../../helpers/defer.ts'
 import { alice, dave, price } from '../../helpers/protocol/statements.ts'
 import { type RunningProgram, listCursorReaders, replaceValues, startProgram } from '../../helpers/reader-programs.ts'
@@ -141,6 +141,7 @@ describe('the examples that follow the cursor', () => {
     const closers: (() => unknown)[] = []
     await openPriceTable({ url: primary.url, defer: (close) => closers.push(close) }).write([row])
     for (const close of closers) await close()
+    await makePastRoundsFinal(primary)
     const replica = await startOwnPostgres(t, { standbyOf: primary })
     for (const program of listCursorReaders(t, NEVER_SECONDS, 120)) {
       const reader = await startProgram(t, program, { databaseUrl: replica.url })

@@ -60,6 +60,12 @@ async function loseServer(t: TestContext, backUp: string, statements: readonly s
   return { shell, url, logFile: join(directory, 'postgres.log') }
 }
 
+const OLD_PRICE = `
+INSERT INTO prices (id, price, first_signer, sign_data, lastsigned_time, network, pair, round, source, observed_time, signer_count)
+SELECT '0x' || repeat('1', 64), 1, signer, jsonb_build_array(jsonb_build_object('signer', signer, 'signature', '0x' || repeat('3', 128) || '1b')),
+  'epoch', 'test-network', 'ETH-USD', 1, 'coinbase', 'epoch', 1
+FROM concat('0x', repeat('2', 40)) AS signer`
+
 const HOSTILE_TEXT = `x';\\
 ALTER ROLE "prices_reader" SUPERUSER; --
 GRANT ALL ON prices TO "evil" SUPERUSER; CREATE ROLE "evil2";
@@ -193,6 +199,18 @@ describe('sql/restore-database.sh', { skip, timeout: 480_000 }, () => {
     await shell.succeed(RECIPES.Helm.restore, url)
     assert.deepEqual(await query(url, 'TABLE seen'), [{ datconnlimit: 0 }])
     await assertReaderCanRead(url, 'first')
+  })
+
+  it('restores a materialized view over current_price, and leaves out the prices that have become stale', async (t) => {
+    const { shell, url } = await loseServer(t, RECIPES.Helm.backUp, [
+      `INSERT INTO networks VALUES ('test-network', 600)`,
+      OLD_PRICE,
+      // A dump refreshes only the views that had been filled.
+      'SET check_function_bodies = off; CREATE MATERIALIZED VIEW cached AS TABLE current_price',
+    ])
+    await shell.succeed(RECIPES.Helm.restore, url)
+    assert.deepEqual(await query(url, 'TABLE cached'), [])
+    await assert.rejects(query(url, 'REFRESH MATERIALIZED VIEW cached'), { code: 'GP002' })
   })
 
   it("doesn't bring the guest's password, which release 2.0.0 has published, to another server", async (t) => {

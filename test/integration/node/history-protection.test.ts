@@ -5,7 +5,6 @@ import { Client } from 'pg'
 import type { ApiJson } from '../../../src/api/schemas/api-schemas.ts'
 import type { Environment } from '../../../src/config/variables.ts'
 import { NodeDisk } from '../../../src/db/disk/node-disk.ts'
-import { REGISTER_PLACEHOLDER } from '../../../src/db/write/finality-sql.ts'
 import { systemClock } from '../../../src/lib/clock.ts'
 import { DAY_MS, HOUR_MS } from '../../../src/lib/time.ts'
 import type { DayNumber } from '../../../src/protocol/days/day-record.ts'
@@ -35,8 +34,6 @@ CREATE TRIGGER count_insert AFTER INSERT ON signed_days FOR EACH STATEMENT EXECU
 async function openSingleNode(t: TestContext) {
   const database = await createTestDatabase(t)
   const table = openPriceTable(database)
-  // Otherwise the database's clock, which is years ahead of the node's, would make the node's rounds final.
-  await database.query(REGISTER_PLACEHOLDER, ['test-network', alice.address, 1_000, INTERVAL_MS])
   await table.write([YESTERDAY])
   const directory = join(await temporaryDirectory(t), 'node')
 

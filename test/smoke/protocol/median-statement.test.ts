@@ -4,7 +4,7 @@ import { selectMedianStatement } from '../../../src/protocol/median-statement.ts
 import type { PriceStatement, StatementId } from '../../../src/protocol/statement.ts'
 import { createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
-import { openPriceReader, openPriceTable } from '../../helpers/db/price-tables.ts'
+import { allowOldPrices, openPriceReader, openPriceTable } from '../../helpers/db/price-tables.ts'
 import { INTERVAL_MS, OBSERVED_AT, digest, price, statement, testSigners } from '../../helpers/protocol/statements.ts'
 
 const SIGNERS = testSigners(5)
@@ -60,6 +60,7 @@ const CASES: readonly Case[] = [
 
 it('the price of a round is its median statement, for SQL views and the price reader', async (t) => {
   const database = await createTestDatabase(t)
+  await allowOldPrices(database)
   const table = openPriceTable(database)
   const reader = openPriceReader(database)
 
@@ -121,6 +122,7 @@ it("the price of a round does not depend on the database's collation", async (t)
 
   const database = await createTestDatabase(t, { language: 'da' })
   await openPriceTable(database).write(rows)
+  await allowOldPrices(database)
   const sorted = await database.query<{ id: StatementId }>('SELECT id FROM prices ORDER BY id')
   assert.equal(sorted[2]?.id, median)
   for (const view of ['current_price', 'price_rounds']) {

@@ -151,16 +151,21 @@ export class OverduePrices {
   #findOverdue(): readonly OverduePrice[] {
     const { clock, settings } = this.#options
     const { monoMs, wallMs } = clock.now()
-    const maxAgeMs = getOverdueAgeMs(getSettingsAtTime(settings, wallMs))
+    const current = getSettingsAtTime(settings, wallMs)
+    const maxAgeMs = getOverdueAgeMs(current)
+    const firstPriceDelayMs = STARTUP_MS + getSourceDelayMs(current.source) + current.quietPeriodMs
 
     const overdue: OverduePrice[] = []
     for (const [pair, watchedSinceMonoMs] of this.#watchedSinceMs) {
       const watchedSinceMs = wallMs - (monoMs - watchedSinceMonoMs)
       const newestAtMs = this.#newestAtMs.get(pair)
-      // A pair that has had no price since it was first watched gets a grace period, however old its newest price is.
-      const graceEndMs = watchedSinceMs + Math.max(maxAgeMs, STARTUP_MS)
-      const hasPriceSinceWatched = newestAtMs !== undefined && newestAtMs >= watchedSinceMs
-      const dueAtMs = hasPriceSinceWatched ? newestAtMs + maxAgeMs : graceEndMs
+      let dueAtMs = watchedSinceMs + Math.max(maxAgeMs, STARTUP_MS)
+      if (newestAtMs !== undefined && newestAtMs >= watchedSinceMs) {
+        dueAtMs = newestAtMs + maxAgeMs
+      } else if (newestAtMs !== undefined) {
+        // Readers refuse a stale price, so a restart may hide it only for as long as the node needs to write a new one.
+        dueAtMs = Math.min(dueAtMs, Math.max(newestAtMs + maxAgeMs, watchedSinceMs + firstPriceDelayMs))
+      }
       if (wallMs > dueAtMs) overdue.push({ pair, newestAtMs, watchedSinceMs })
     }
     return overdue

@@ -10,7 +10,7 @@ import { defer } from '../../../helpers/defer.ts'
 import { freePorts } from '../../../helpers/ports.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { openPriceTable } from '../../../helpers/db/price-tables.ts'
+import { allowOldPrices, openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { runCli } from '../../../helpers/cli/run-cli.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
@@ -120,6 +120,7 @@ it('commands use the database and network of the local node, without a password 
   assert.deepEqual(await runPrices(), ['other'])
   assert.deepEqual(await runPrices('--network', 'test-network'), ['test-network'])
   assert.equal((await runPrices('--database', database.url)).length, 2)
+  await allowOldPrices(database)
   const proof = await runCli(['prove', 'latest'], { directory })
   assert.equal(JSON.parse(proof.stdout).network, 'other', proof.stderr)
   const elsewhere = await createTestDatabase(t)

@@ -6,7 +6,7 @@ import type { PriceStatement, Round } from '../../../../src/protocol/statement.t
 import { query } from '../../../helpers/db/postgres-server.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { openPriceReader, openPriceTable } from '../../../helpers/db/price-tables.ts'
+import { makePastRoundsFinal, openPriceReader, openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { type CliResult, runCli } from '../../../helpers/cli/run-cli.ts'
 import { signDay } from '../../../helpers/protocol/signed-days.ts'
 import { INTERVAL_MS, alice, bob, carol, price } from '../../../helpers/protocol/statements.ts'
@@ -32,6 +32,7 @@ async function openReaderWith(t: TestContext, rows: readonly ReturnType<typeof p
 async function createDatabaseWith(t: TestContext, rows: readonly ReturnType<typeof priceRow>[]): Promise<TestDatabase> {
   const database = await createTestDatabase(t)
   await openPriceTable(database).write(rows)
+  await makePastRoundsFinal(database)
   return database
 }
 

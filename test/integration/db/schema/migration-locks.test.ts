@@ -97,16 +97,16 @@ describe('an upgrade under readers', () => {
 describe('an upgrade from release 1.5 under readers that never commit', () => {
   const MIGRATIONS_OF_1_5 = 18
 
-  it("doesn't wait for a reader of prices or price_rounds", async (t) => {
+  it("doesn't wait for a reader of prices", async (t) => {
     const database = await createOldDatabase(t, MIGRATIONS_OF_1_5)
     await database.query(`INSERT INTO networks VALUES ('test-network', 600)`)
-    for (const relation of ['prices', 'price_rounds', 'price_finality']) await startReading(database, relation)
+    await startReading(database, 'prices')
     const logger = new RecordingLogger()
     assert.ok((await migrate({ logger }, database)).includes('0019_readers'))
     assert.deepEqual(logger.at('warn'), [])
   })
 
-  for (const relation of ['current_price', 'daily_prices_scaled']) {
+  for (const relation of ['current_price', 'price_finality', 'daily_prices_scaled']) {
     it(`names the reader of ${relation} and not an older reader of a table, and closes neither`, async (t) => {
       const database = await createOldDatabase(t, MIGRATIONS_OF_1_5)
       const tableReader = await startReading(database, 'prices')
@@ -157,7 +157,7 @@ describe('an upgrade from release 1.5 under readers that never commit', () => {
 describe('an upgrade from release 1.6', () => {
   const MIGRATIONS_OF_1_6 = 19
 
-  it('waits for no reader of daily prices, and needs no new grant', async (t) => {
+  it('needs no new grant', async (t) => {
     const database = await createOldDatabase(t, MIGRATIONS_OF_1_6)
     const { role } = await database.createRole()
     await database.query(`
@@ -165,11 +165,11 @@ describe('an upgrade from release 1.6', () => {
       GRANT SELECT ON ALL TABLES IN SCHEMA public TO ${role}`)
     const reader = await connect(database)
     const read = `SELECT FROM current_price, daily_prices; SELECT FROM daily_prices('CET')`
-    await reader.query(`SET ROLE ${role}; BEGIN; ${read}`)
+    await reader.query(`SET ROLE ${role}; ${read}`)
 
     const logger = new RecordingLogger()
     assert.ok((await migrate({ logger }, database)).includes('0021_advice'))
     assert.deepEqual(logger.at('warn'), [])
-    await reader.query(`${read}; COMMIT; ${read}`)
+    await reader.query(read)
   })
 })

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import type { PriceStatement } from '../../../../src/protocol/statement.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
-import { openPriceTable } from '../../../helpers/db/price-tables.ts'
+import { allowOldPrices, makePastRoundsFinal, openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { INTERVAL_MS, OBSERVED_AT, price, round, testSigners } from '../../../helpers/protocol/statements.ts'
 
 const signers = testSigners(4)
@@ -93,6 +93,7 @@ describe('the views with a declared scale', () => {
       const database = await createTestDatabase(t)
       await writeRound(database, ['0.000000000000000001', '0.000000000000000002'])
       await writeRound(database, ['999999999999999999.999999999999999999'], { pair: 'BTC-USD' })
+      await allowOldPrices(database)
       const readColumns = (name: string): Promise<{ name: string; type: string }[]> =>
         database.query(
           `SELECT attname AS name, format_type(atttypid, atttypmod) AS type
@@ -145,6 +146,8 @@ it('views read only the part of the table that a query needs', async (t) => {
       CASE n % 3 WHEN 0 THEN 'ETH-USD' WHEN 1 THEN 'BTC-USD' ELSE 'SOL-USD' END, round + n, source,
       observed_time + n * interval '1 minute', signer_count
     FROM prices, generate_series(1, 5000) AS n`)
+  await allowOldPrices(database)
+  await makePastRoundsFinal(database)
   await database.query('ANALYZE')
   const limits: readonly (readonly [query: string, rows: number])[] = [
     ['latest_price', 50],
@@ -170,7 +173,7 @@ it('the plans of the views do not include price_finality, whose cost Postgres ov
   for (const view of ['current_price', 'price_rounds', 'daily_prices', `daily_prices('Asia/Tokyo')`]) {
     const plan = JSON.stringify(await database.query(`EXPLAIN (VERBOSE) SELECT final FROM ${view}`))
     assert.match(plan, /first_open_rounds\(\)/, view)
-    assert.doesNotMatch(plan, /signer_quiet_periods/, view)
+    assert.doesNotMatch(plan, /skip_signed_days/, view)
   }
 })
 

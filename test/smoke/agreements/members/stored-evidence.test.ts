@@ -81,11 +81,12 @@ describe("a stranger's stored version", () => {
     const database = await createTestDatabase(t)
     const table = openPriceTable(database)
     const forged = firstVersion([[newcomer, 'oslo']], { minimum: 1, number: 2 })
-    await table.write([priceRow({}, [alice, bob, carol])])
+    const row = priceRow({}, [alice, bob, carol])
+    await table.write([row])
     await table.versions.saveVersions([FIRST, forged])
     const options = { directory: await temporaryDirectory(t), env: { GP_DATABASEURL: database.url } }
 
-    const receipt = await runCli(['prove', 'latest', '--html'], options)
+    const receipt = await runCli(['prove', row.attestation.id, '--html'], options)
     assert.match(receipt.stderr, /network_versions/)
     const verdict = await runCli(['verify', receipt.stdout.trim(), '--pin', FIRST.id], { ...options, env: {} })
     assert.equal(verdict.exitCode, 0, verdict.stdout)

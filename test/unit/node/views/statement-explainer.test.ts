@@ -116,6 +116,20 @@ describe('StatementExplainer and statement metrics', () => {
     }
   })
 
+  it("drops an exchange's price once it is overdue, but keeps its time", async () => {
+    const { engine, clock, metrics } = createExplained()
+    const view = new FakeNode()
+    const time = new Date(clock.now().wallMs).toISOString()
+    view.described = { sources: [{ name: 'coinbase', pair: 'ETH-USD', price: '3000', time, problem: null }] }
+    const settings = createSettingsByRound({ chain: () => TEST_CHAIN })
+    measureGossipNode({ engine, writer: createIdleWriter() }, view, { clock, ...metrics, settings })
+    const listSeries = async () => (await metrics.text()).match(/^gp_source_price\w*(?={)/gm)
+
+    assert.deepEqual(await listSeries(), ['gp_source_price', 'gp_source_price_timestamp_seconds'])
+    await clock.advance(16 * 60_000)
+    assert.deepEqual(await listSeries(), ['gp_source_price_timestamp_seconds'])
+  })
+
   it('counts received, missing and late signatures and measures the time to quorum', async () => {
     const { clock, handle, receive, metrics } = createExplained()
     receive(alice)

@@ -8,7 +8,7 @@ import { describe, it } from 'node:test'
 import type { PriceRow } from '../../../../../src/core/consensus/price-rows.ts'
 import { createTestDatabase } from '../../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../../helpers/db/price-rows.ts'
-import { openPriceTable } from '../../../../helpers/db/price-tables.ts'
+import { makePastRoundsFinal, openPriceTable } from '../../../../helpers/db/price-tables.ts'
 import { Document } from '../../../../helpers/documents.ts'
 import { type ProvableRow, prove } from '../../../../helpers/protocol/row-proof.ts'
 import { runCli, spawnCli } from '../../../../helpers/cli/run-cli.ts'
@@ -76,6 +76,7 @@ describe('gossip-price prices', () => {
     ) as [PriceRow, PriceRow, PriceRow]
     const next = priceRow({ observedAt: OBSERVED_AT + INTERVAL_MS })
     await openPriceTable(database).write([high, low, middle, next])
+    await makePastRoundsFinal(database)
     const directory = await temporaryDirectory(t)
     const readCsvLines = async (...args: readonly string[]) => {
       const { stdout } = await runCli(['prices', '--csv', '--database', database.url, ...args], { directory })
