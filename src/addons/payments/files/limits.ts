@@ -4,8 +4,6 @@ import { SpreadsheetError } from './grid.ts'
 
 /** The documented maximum number of payments in one sheet. */
 export const MAX_PAYMENTS = 10_000
-/** Release 0.5 accepted this many payments beyond {@link MAX_PAYMENTS}. They are still accepted, for compatibility. */
-export const TOLERATED_EXTRA_PAYMENTS = 100
 /** The maximum number of rows in one sheet, counted up to its last row with content. */
 export const MAX_ROWS = 200_000
 /** A sheet's header is expected within this many rows, which leaves room for titles above it. */

@@ -33,7 +33,7 @@ export function groupValues(
   for (const value of values) {
     const name = value.replace(IDENTIFIER, ' ').trim()
     if (name === value.trim() || !/\p{L}/u.test(name) || ADDRESS_WORDS.test(name)) continue
-    // If some cells contain only the name, `--types NAME` selects only those, as it did in release 1.4.
+    // If some cells contain only the name, an option or a saved mapping that lists it means only those.
     const isTaken =
       values.has(name) || RESERVED_NAMES.has(name) || (!Object.hasOwn(treatments, name) && isInSheet(name))
     // In `sent in <hash>`, the last word is not a direction.

@@ -140,6 +140,8 @@ export function chooseAnswers(
   option: string,
   choices: readonly string[],
 ): readonly string[] {
+  // Only the types and statuses of these ledgers matter.
+  if (option === 'ignore') return choices.filter((choice) => !/Type|Status/.test(choice))
   const rightChoices = choices.filter((choice) => choice.split(',').every((item) => isRight(ledgers, option, item)))
   if (option === 'sent') return [...new Set([...rightChoices, 'none'])]
   assert.ok(rightChoices.length > 0, `--${option} offers no right answer: ${choices.join(' | ')}`)

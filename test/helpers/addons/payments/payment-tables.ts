@@ -54,3 +54,14 @@ export async function readTables(contents: readonly string[], answers: Answers =
   })
   return files.flatMap(({ sheets }) => sheets)
 }
+
+/** Repeats a call with the offered `--ignore`, if that is its only question. For tests whose subject is something else. */
+export async function ignoreUnreadColumns<Result>(read: (answers: Answers) => Promise<Result>): Promise<Result> {
+  try {
+    return await read({})
+  } catch (error) {
+    const [question] = error instanceof QuestionError ? error.questions : []
+    if (question?.option !== 'ignore') throw error
+    return read({ ignore: question.answers[0] })
+  }
+}

@@ -20,28 +20,17 @@ async function getTotal(tables: readonly string[], answers: Answers) {
   return sumDecimals(payments.map(({ amount }) => amount))
 }
 
-describe('answers that release 1.0 accepted for a column of placeholders', () => {
-  const invoices = createTable('Amount,Asset,Invoice', '2,ETH,-', '1.1,ETH,-', '0.5,ETH,A17')
+describe('a plain --sent all', () => {
+  const receipts = createTable('Amount,Asset', '0.007,ETH')
 
-  it('skip the rows with a dash, although only another table raises the question', async () => {
-    const statuses = createTable('Amount,Asset,Status', '0.02,ETH,completed', '0.03,ETH,pending')
-    assert.equal(await getTotal([invoices, statuses], { types: 'a17,completed', sent: 'none' }), '0.52')
+  it('applies to a table that looks like withdrawals, and still asks about one that is merely added to it', async () => {
+    const withdrawals = createTable('Amount,Asset,Withdrawal id', '2,ETH,17')
+    assert.ok((await listChoices([withdrawals, receipts], { sent: 'all' })).includes('sent all,2.csv:none'))
+    assert.equal(await getTotal([withdrawals, receipts], { sent: 'all,2.csv:none' }), '-1.993')
   })
 
-  it('restrict --sent all to that table, and still ask about the other one', async () => {
-    const receipts = createTable('Amount,Asset', '0.007,ETH')
-    assert.ok(
-      (await listChoices([invoices, receipts], { types: '-,a17', sent: 'all' })).includes('sent all,2.csv:none'),
-    )
-    assert.equal(await getTotal([invoices, receipts], { types: '-,a17', sent: 'all,2.csv:none' }), '-3.593')
-    assert.equal(await getTotal([invoices, receipts], { treat: ['a17=signed'], sent: 'all,2.csv:none' }), '-3.593')
-  })
-
-  it('leave a table alone if its dashes raised no question', async () => {
-    const header = 'Type,Amount,Asset,Fee'
-    const fees = createTable(header, 'deposit,0.3,ETH,-', 'withdrawal,-0.1,ETH,-', 'deposit,4,SOL,0.01')
-    const gifts = createTable('Type,Amount,Asset', 'deposit,0.02,ETH', '-,0.04,ETH', 'gift,-0.03,ETH')
-    assert.equal(await getTotal([fees, gifts], { types: 'deposit,-' }), '0.26')
+  it('leaves a table with signs alone if another table has raised the question', async () => {
+    assert.equal(await getTotal([createTable('Amount,Asset', '2,ETH', '-1,ETH'), receipts], { sent: 'all' }), '0.993')
   })
 })
 

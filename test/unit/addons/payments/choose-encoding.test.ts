@@ -39,6 +39,16 @@ describe('a table that is not in UTF-8', () => {
     assert.equal(await readOutcomes(IN_CODE_PAGE, { mapping: savedAgain }), OUTCOMES)
   })
 
+  it('has its first such line named, which is an error if the file is marked as UTF-8', async () => {
+    const [header, first, ...others] = LEDGER.split('\n')
+    const mixed = Buffer.concat([Buffer.from(`${header}\n${first}\n`), Buffer.from(others.join('\n'), 'latin1')])
+    assert.match((await readQuestions(mixed))[0]?.text ?? '', /^line 3 .* others /)
+    assert.match((await readQuestions(IN_CODE_PAGE))[0]?.text ?? '', /^line 2 (?!.* others )/)
+
+    const marked = Buffer.concat([Buffer.from('\u{feff}'), mixed])
+    await assert.rejects(readOutcomes(marked, ANSWERS), { code: 'unusable-input', message: /line 3 / })
+  })
+
   it('is refused if its separator is also a part of a character', async () => {
     const bytes = Buffer.from('Time|Name|ETH\n2026-11-25 11:05|\x83|\x83X|1\n2026-11-26 11:05|a|2', 'latin1')
     await assert.rejects(readOutcomes(bytes, { ...ANSWERS, encoding: 'shift_jis' }), { code: 'unusable-input' })

@@ -45,7 +45,6 @@ describe('an unambiguous table', () => {
   const cases: Readonly<Record<string, readonly [text: string, lines: string]>> = {
     'a flag for errors': ['Time,ETH,isError\n@A,0.85,false\n@B,2,true', 'A 0.85, no-payment'],
     'a flag for payments': ['Time,ETH,Paid?\n@A,0.85,yes\n@B,2,', 'A 0.85, no-payment'],
-    'a failure at the end of a type': ['Time,ETH,Type\n@A,0.85,Deposit\n@B,2,Deposit failed', 'A 0.85, no-payment'],
     'types under any heading': ['Time,ETH,What\n@A,0.85,received\n@B,0.3,sent', BOTH],
     'an empty column for what came in': ['Time,ETH received,ETH sent\n@B,,0.3', 'B -0.3'],
     'assets for both directions': [
@@ -63,14 +62,10 @@ describe('an unambiguous table', () => {
     'a cancellation in Polish': ['Data,ETH,Uwagi\n@A,0.85,\n@B,2,anulowano', 'A 0.85, no-payment'],
     'no amount in an open order': ['Time,ETH,Status\n@A,0.85,Paid\n@B,,Open', 'A 0.85, no-amount'],
     'a currency for its fees': ['Time,Amount,Currency,Fee,Currency\n@A,12,USDC,0.001,ETH', 'other-asset'],
-    'a note between its lines': [
-      'Time,Amount\n@A,0.85\nThe values in USD follow later\n@B,-0.3',
-      'A 0.85, no-amount, B -0.3',
-    ],
     'a time zone in its title': ['All times are in UTC+8\nDate,ETH\n2026-11-05 22:05,0.85', 'A 0.85'],
     'time zones in a column': ['Date,Time zone,ETH\n2026-11-05 06:05,PST,0.85\n2026-11-16 10:30,Berlin,-0.3', BOTH],
     'dated balances and sums': [
-      'Time,Text,ETH\n@A,Balance b/f,12.5\n@A,Ada,0.85\n@B,Ben,-0.3\n@B,November total,0.55',
+      'Time,Name,ETH\n@A,Balance b/f,12.5\n@A,Ada,0.85\n@B,Ben,-0.3\n@B,November total,0.55',
       `no-payment, ${BOTH}, no-payment`,
     ],
   }
@@ -93,22 +88,33 @@ describe('an ambiguous row', () => {
   }
   for (const [name, line] of Object.entries(lines)) {
     it(`is refused with ${name}`, async () => {
-      const text = `Time,Text,Amount,Coin\n@A,Ada,0.85,ETH\n@B,Ben,-0.3,ETH\n${line}`
+      const text = `Time,Name,Amount,Coin\n@A,Ada,0.85,ETH\n@B,Ben,-0.3,ETH\n${line}`
       assert.equal(summarizeLines(await open([text])), `${BOTH}, refused`)
     })
   }
 })
 
 describe('an ambiguous table', () => {
-  const cases: Readonly<Record<string, readonly [text: string, answers: Answers, lines: string]>> = {
+  const cases: Readonly<Record<string, readonly [text: string, answers: Answers, lines: string, option?: string]>> = {
     'a pending payment': ['Time,ETH,Status\n@A,0.85,Paid\n@B,2,Pending', { types: 'paid' }, 'A 0.85, no-payment'],
     'an empty state': ['Time,ETH,Status\n@A,0.85,Paid\n@B,2,', { types: 'paid' }, 'A 0.85, no-payment'],
     'a remark': ['Time,ETH,Note\n@A,0.85,\n@B,2,cancelled by Ben', { types: 'other' }, 'A 0.85, no-payment'],
     'a name with "total"': ['Time,ETH,Name\n@A,0.85,Total Energies', { types: 'with total' }, 'A 0.85'],
+    'a failure at the end of a type': [
+      'Time,ETH,Type\n@A,0.85,Deposit\n@B,2,Deposit failed',
+      { types: 'deposit' },
+      'A 0.85, no-payment',
+    ],
+    'a note between its lines': [
+      'Time,Amount\n@A,0.85\nThe values in USD follow later\n@B,-0.3',
+      { ignore: 'headings' },
+      'A 0.85, no-amount, B -0.3',
+    ],
     'both sides of a journal': [
       'Time,ETH,Account\n@A,0.85,wallet\n@A,-0.85,sales',
-      { types: 'wallet' },
+      { treat: ['sales=skip'] },
       'A 0.85, no-payment',
+      'ignore',
     ],
     '"paid" beside "received"': ['Time,ETH,Type\n@A,0.85,received\n@B,0.3,paid', { sent: 'paid' }, BOTH],
     'what was bought and sold': ['Time,What,ETH\n@A,Bought,0.85\n@B,Sold,0.3', { sent: 'sold' }, BOTH],
@@ -125,19 +131,21 @@ describe('an ambiguous table', () => {
     'one amount that can be dollars': ['Time,Amount\n@A,0.85\n@B,450.00', { unit: 'ETH' }, 'A 0.85, B 450'],
     'states under any heading': [
       'Time,ETH,Fase\n@A,0.85,Pago\n@B,2,Aberto',
-      { types: 'pago', sent: 'none' },
+      { types: 'pago' },
       'A 0.85, no-payment',
+      'ignore',
     ],
     'types in another language': [
       'Tarih,ETH,İşlem\n@A,0.85,Yatırma\n@B,0.3,Çekme\n@B,1,Yatırma',
-      { types: 'yatırma,çekme', sent: 'çekme' },
+      { sent: 'çekme' },
       `${BOTH}, B 1`,
+      'ignore',
     ],
     'two dates': ['Date,Arrived,ETH\n@B,@A,0.85', { time: 'Arrived' }, 'A 0.85'],
   }
-  for (const [name, [text, answers, lines]] of Object.entries(cases)) {
+  for (const [name, [text, answers, lines, option]] of Object.entries(cases)) {
     it(`causes a question with ${name}`, async () => {
-      assert.deepEqual(await listQuestions([text]), Object.keys(answers))
+      assert.deepEqual(await listQuestions([text]), option === undefined ? Object.keys(answers) : [option])
       assert.equal(summarizeLines(await open([text], answers)), lines)
     })
   }

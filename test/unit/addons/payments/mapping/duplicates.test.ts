@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { sumDecimals } from '../../../../../src/addons/payments/cells/money.ts'
 import type { Answers } from '../../../../../src/addons/payments/mapping/questions.ts'
 import { readPaymentFiles } from '../../../../../src/addons/payments/read-files.ts'
-import { readTables } from '../../../../helpers/addons/payments/payment-tables.ts'
+import { ignoreUnreadColumns, readTables } from '../../../../helpers/addons/payments/payment-tables.ts'
 
 const ETHERSCAN =
   'Txhash,Blockno,UnixTimestamp,DateTime (UTC),From,To,ContractAddress,Value_IN(ETH),Value_OUT(ETH),CurrentValue @ $3000/Eth,TxnFee(ETH),TxnFee(USD),Historical $Price/Eth,Status,ErrCode,Method'
@@ -29,7 +29,7 @@ function createSales(idHeader: string, days: readonly number[]): string {
 
 /** Returns the total amount, followed by each refused row and each warning about duplicates. */
 async function summarize(tables: readonly string[], answers?: Answers): Promise<string> {
-  const sheets = await readTables(tables, answers)
+  const sheets = await ignoreUnreadColumns((ignore) => readTables(tables, { ...answers, ...ignore }))
   const total = sumDecimals(sheets.flatMap(({ payments }) => payments.map(({ amount }) => amount)))
   const parts = [total]
   for (const { name, others, duplicateWarnings = [] } of sheets) {

@@ -11,6 +11,7 @@ import { listFileCautions } from '../../../../../src/addons/payments/summary.ts'
 import { createParts, createSheetXml, createTextRow, packParts } from '../../../../helpers/addons/payments/workbooks.ts'
 import { parsePaymentTimeZone } from '../../../../../src/addons/payments/cells/time-zones.ts'
 import {
+  ignoreUnreadColumns,
   readOutcomes,
   readQuestions,
   readTable,
@@ -29,7 +30,8 @@ describe('a proposed mapping without open questions', () => {
     'assets before their amounts': ['Cur.,Buy,Cur.,Sell,Time\nETH,0.85,USD,900,@1\nUSD,400,ETH,0.3,@2', '0.85, -0.3'],
   }
   for (const [title, [table, outcomes]] of Object.entries(cases)) {
-    it(`is applied to ${title}`, async () => assert.equal(await readOutcomes(table), outcomes))
+    it(`is applied to ${title}`, async () =>
+      assert.equal(await ignoreUnreadColumns((answers) => readOutcomes(table, answers)), outcomes))
   }
 
   it('reads times that end with the year', async () => {
@@ -171,15 +173,6 @@ describe('an offered answer', () => {
   })
 })
 
-describe('a column with dashes as placeholders', () => {
-  const table = 'Time,ETH,Fee\n@1,2,-\n@2,1,-\n@3,0.5,0.001'
-
-  it('causes no question, but accepts the answers that release 1.0 required', async () => {
-    assert.equal(await readOutcomes(table), '2, 1, 0.5')
-    assert.equal(await readOutcomes(table, { types: '-,0.001', sent: '0.001' }), '2, 1, -0.5')
-  })
-})
-
 describe('a saved mapping', () => {
   const header = 'Date;Kind;Name;Amount;Coin'
   const november = `${header}\n01/11/2026 10:00;Tip;Ada;1,250;ETH2\n02/11/2026 10:00;Rent;Ben;0,500;ETH\n03/11/2026 10:00;Rent;Cleo;9;ETH`
@@ -281,7 +274,7 @@ describe('a refused row', () => {
     'no asset': ['@3,Ben,2,', { row: ['4=2'] }, '2'],
     'no amount': ['@3,Ben,,ETH', { row: ['4=-2'] }, '-2'],
     'a broken amount': ['@3,Ben,#REF!,ETH', { row: ['4=skip'] }, 'no-payment'],
-    'a split amount': ['@3,Ben,1,5,ETH', { row: ['4=1.5'] }, '1.5'],
+    'a split amount': ['@3,Ben,1,5,ETH', { row: ['4=1.5'], ignore: 'E' }, '1.5'],
     'no time': [',Ben,2,ETH', { row: ['4=2026-11-03T10:00Z'] }, '2'],
     'a future time': ['2062-11-03T10:00Z,Ben,2,ETH', { row: ['4=2026-11-03 10:00 +01:00'] }, '2'],
     'the sum of the others': ['@3,Ben,0.55,ETH', { row: ['4=count'] }, '0.55'],

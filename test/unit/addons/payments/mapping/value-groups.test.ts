@@ -86,13 +86,12 @@ describe('values that differ only in an identifier', () => {
     assert.equal(await readOutcomes(transfers), await readOutcomes(transfers.replace(createHash(1), 'x')))
   })
 
-  it('cause a question about a doubtful word only if there are several, as in release 1.4', async () => {
+  it('cause a question about a doubtful word, however many rows have it', async () => {
     for (const word of ['debit:', 'dr', 'sold', 'open', 'new']) {
       const values = [1, 2].map((index) => `${word} ${createHash(index)}`)
-      // These two can stand for either direction, however many rows have them.
-      const treat = ['debit', 'sold'].filter((type) => word.startsWith(type)).map((type) => `${type}=in`)
-      assert.equal(await readOutcomes(createTable(...values.slice(1)).replace('Status', 'Type'), { treat }), '0.1')
-      assert.equal((await readQuestions(createTable(...values).replace('Status', 'Type'))).length, 1)
+      for (const table of [createTable(...values.slice(1)), createTable(...values)]) {
+        assert.equal((await readQuestions(table.replace('Status', 'Type'))).length, 1)
+      }
     }
   })
 
@@ -106,10 +105,15 @@ describe('values that differ only in an identifier', () => {
 
   it('keep the meaning that they have with their identifier', async () => {
     const id = createHash(1)
-    assert.equal(await readOutcomes(createTable(`Sent in ${id}`)), '-0.1')
-    assert.equal(await readOutcomes(`Date,ETH,Status,Type\n@1,0.1,Confirmed in ${id},Withdrawal`), '-0.1')
+    assert.equal(await readOutcomes(createTable(`Sent in ${id}`), { types: 'sent in with id' }), '-0.1')
+    assert.equal(
+      await readOutcomes(`Date,ETH,Status,Type\n@1,0.1,Confirmed in ${id},Withdrawal`, {
+        types: 'confirmed in with id',
+      }),
+      '-0.1',
+    )
     assert.equal(await readOutcomes(createTable(`Error: ${id}`, 'Error', 'OK')), 'no-payment, no-payment, 0.3')
-    assert.equal(await readOutcomes(createTable(`None ${id}`), { sent: 'none' }), '0.1')
+    assert.equal(await readOutcomes(createTable(`None ${id}`), { types: 'none with id', sent: 'none' }), '0.1')
   })
 
   it("are not selected by another column's full value", async () => {

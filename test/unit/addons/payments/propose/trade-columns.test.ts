@@ -96,7 +96,7 @@ describe("a shop's items and quantities", () => {
   it('cause only the question about the amount', async () => {
     const table = 'Date,Item,Qty,Price,Total,Currency\n@1,Mug,3,0.01,0.03,ETH\n@2,Sticker,3000,0.0001,0.3,ETH'
     assert.deepEqual(await listChoices(table), ['amount: Qty,Total,Price'])
-    assert.equal(await readOutcomes(table, { amount: 'Total' }), '0.03, 0.3')
+    assert.equal(await readOutcomes(table, { amount: 'Total', ignore: 'Item' }), '0.03, 0.3')
   })
 })
 
