@@ -78,6 +78,7 @@ function checkFinalPrices(run: WatcherRun): string | undefined {
   return undefined
 }
 
+/** No round is from before the start. */
 function checkFirstRound(run: WatcherRun): string | undefined {
   const early = run.deliveries.find(({ round }) => round < getFirstRound(run))
   return early && `round ${early.round} is from before the start`
