@@ -135,7 +135,7 @@ function createCluster(world: World, checker: InvariantChecker, disabledGuards: 
       },
     )
   })
-  // The agreement signs no change here, but each node has to get the versions of a quorum before it writes a row.
+  // The agreement signs no change here, but each node has to confirm the network version before it writes a row.
   for (const machine of machines) {
     if (machine.syncsWithPeers) machine.membership = createStaticMembership(scenario.settings)
   }

@@ -10,7 +10,7 @@ const SAMPLE_INTERVAL_MS = 500
 const RECOVERY_MS = 25_000
 
 /**
- * Tracks when faults have kept each process from the network versions of a quorum, without which it writes no row. Whether it is cut off
+ * Tracks when faults have kept each process from confirming the network version, without which it writes no row. Whether it is cut off
  * depends only on the faults, and not on what the process does to get the versions.
  */
 export class CutOffs {
