@@ -4,6 +4,7 @@
 #   script=$(cat sql/restore-backup.awk) && pg_restore --file=- prices.dump | awk "$script" | gossip-price psql -X
 #
 # With `awk -f`, the pipeline would succeed if this file isn't found, because psql accepts an empty input.
+# `-v database=NAME` selects one database in the output of pg_dumpall.
 #
 # Only the rows of our tables are taken from the dump. Its commands never run, because they could drop the live database, need
 # roles or extensions that it doesn't have, use settings of a newer Postgres, or change sessions that a pooler shares with others.
@@ -15,6 +16,7 @@ BEGIN {
   # The order matters: the triggers of equivocations and signed_days look at the prices.
   table_count = split("networks network_versions prices equivocations signed_days day_stamps", tables, " ")
   dump_number = 0
+  is_selected = database == ""
 
   print "\\set ON_ERROR_STOP on"
   print "\\set QUIET on"
@@ -47,8 +49,14 @@ in_copy {
   next
 }
 
-in_insert {
-  continue_insert()
+data_command != "" {
+  continue_data_command()
+  next
+}
+
+# Any role can store a function, a comment or a name with lines that look like the ones below.
+closing_quote != "" {
+  follow_quotes()
   next
 }
 
@@ -56,9 +64,8 @@ in_insert {
 /^-- (Data for )?Name: / {
   in_data = /^-- Data for /
   name = substr($5, 1, length($5) - 1)
-  table = (in_data && (name in is_ours) && /; Schema: public;/) ? name : ""
-  if (table == "") next
-  if (table == "prices") has_prices = 1
+  if (!is_selected || !in_data || !(name in is_ours) || !/; Schema: public;/) next
+  if (name == "prices") has_prices = 1
   if (source_number != "" && source_number != dump_number) {
     has_several_sources = 1
     exit
@@ -67,22 +74,19 @@ in_insert {
   next
 }
 
-in_data && /^COPY / {
-  in_copy = 1
-  if (table == "") next
-  accept_columns()
-  sub(/^COPY [^ ]+/, "COPY pg_temp.dump_" table)
-  print
+# INSERT comes from pg_dump's options --inserts and --column-inserts.
+in_data && /^(COPY|INSERT INTO) / {
+  data_command = $1
+  table = is_selected ? find_our_table() : ""
+  if (table != "") {
+    accept_columns()
+    sub(/"?public"?\.[^ ]+/, "pg_temp.dump_" table)
+  }
+  continue_data_command()
   next
 }
 
-# These come from pg_dump's options --inserts and --column-inserts.
-in_data && /^INSERT INTO / {
-  if (table != "") accept_columns()
-  if (table != "") sub(/^INSERT INTO [^ ]+/, "INSERT INTO pg_temp.dump_" table)
-  continue_insert()
-  next
-}
+{ follow_quotes() }
 
 # These settings say how to read the dump's strings.
 /^SET (client_encoding = '[A-Za-z0-9_]+'|standard_conforming_strings = (on|off));$/ {
@@ -93,6 +97,7 @@ in_data && /^INSERT INTO / {
 # The output of pg_dumpall contains one complete dump for each database.
 /^-- PostgreSQL database cluster dump$/ { in_cluster = 1 }
 /^-- PostgreSQL database cluster dump complete$/ { in_cluster = 0 }
+/^-- Database ".*" dump$/ { is_selected = database == "" || $0 == "-- Database \"" database "\" dump" }
 /^-- PostgreSQL database dump$/ {
   dump_number++
   is_complete = 0
@@ -102,9 +107,9 @@ in_data && /^INSERT INTO / {
 END {
   if (is_custom_format) fail("the dump is in the custom format, so convert it with pg_restore --file=- first")
   if (has_several_sources) {
-    fail("several databases in the dump have our tables, so extract one: see \"Merge a backup\" in docs/database-backups.md")
+    fail("several databases in the dump have our tables, so select one: see \"Merges\" in docs/backup-details.md")
   }
-  if (!is_complete || in_cluster || in_copy || in_insert) fail("the dump is cut off, compressed or unreadable")
+  if (!is_complete || in_cluster || in_copy || data_command != "") fail("the dump is cut off, compressed or unreadable")
   if (!has_prices) fail("the dump has no data for the table public.prices, so check that it is of the right database")
 
   require_same_round_lengths()
@@ -222,18 +227,48 @@ function restore_cursor() {
   insert_missing_rows("signer_quiet_periods")
 }
 
-# An INSERT ends with a line whose last character is a semicolon outside of any string.
-function continue_insert(    line) {
+# Returns the table that the current line's command fills, if it is ours. The comment above it isn't reliable, because a name can imitate it.
+function find_our_table(    target, candidate) {
+  target = data_command == "COPY" ? $2 : $3
+  for (candidate in is_ours) {
+    if (target == "public." candidate || target == "\"public\".\"" candidate "\"") return candidate
+  }
+  return ""
+}
+
+# The command ends with a line whose last character is a semicolon outside of any quotes.
+function continue_data_command() {
   if (table != "") print
-  line = $0
-  in_string = (in_string + gsub(/'/, "", line)) % 2
-  in_insert = in_string || $0 !~ /;$/
+  follow_quotes()
+  if (closing_quote != "" || !/;$/) return
+  in_copy = data_command == "COPY"
+  data_command = ""
+}
+
+# Sets closing_quote to the delimiter of the string, name or function body that is still open at the end of the current line.
+# The dump tools escape a quote by doubling it, which reads like the end of one string and the start of the next.
+function follow_quotes(    rest, end, token) {
+  rest = $0
+  while (rest != "") {
+    if (closing_quote != "") {
+      end = index(rest, closing_quote)
+      if (end == 0) return
+      rest = substr(rest, end + length(closing_quote))
+      closing_quote = ""
+    }
+    if (!match(rest, /--|[\\'"]|\$[A-Za-z_]*\$/)) return
+    token = substr(rest, RSTART, RLENGTH)
+    # A comment or a command of psql, which both end with the line.
+    if (token == "--" || token == "\\") return
+    closing_quote = token
+    rest = substr(rest, RSTART + RLENGTH)
+  }
 }
 
 # psql reports the error, so that the pipeline fails even without the shell's option pipefail.
 function fail(reason) {
   if (in_copy && table != "") print "\\."
-  if (in_insert && table != "") print (in_string ? "';" : ";")
+  if (data_command != "" && table != "") print closing_quote ";"
   print "DO $$ BEGIN RAISE 'Nothing was restored: " reason "'; END $$;"
   exit 1
 }

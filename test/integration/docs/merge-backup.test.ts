@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
+import { escapeLiteral } from 'pg'
 import { runProcess } from '../../helpers/cli/run-cli.ts'
 import { openShell, readTables, skip } from '../../helpers/db/backup-shell.ts'
 import { query } from '../../helpers/db/postgres-server.ts'
@@ -150,6 +151,11 @@ describe('merging a backup with the commands from the manual', { skip, timeout: 
         "a';\n\n-- Data for Name: prices; Type: TABLE DATA; Schema: public;\nINSERT INTO public.prices VALUES (1/0);\n"
       await original.query('CREATE SCHEMA shop; CREATE TABLE shop.prices (note text)')
       await original.query('INSERT INTO shop.prices VALUES ($1)', [disguisedRows])
+      await original.query(`
+        CREATE FUNCTION shop.disguised() RETURNS text LANGUAGE sql AS ${escapeLiteral(`SELECT $$${disguisedRows}$$`)};
+        COMMENT ON TABLE shop.prices IS ${escapeLiteral(disguisedRows)};
+        SELECT lo_create(1); COMMENT ON LARGE OBJECT 1 IS ${escapeLiteral(disguisedRows)};
+        CREATE TABLE shop."prices; Type: TABLE DATA; Schema: public; '" AS SELECT 1 AS "a;\n\\.\n'"`)
       await original.query(`INSERT INTO day_stamps VALUES ('other', 1, $1, 'token', now())`, [`${disguisedRows}é\\`])
       await succeed(`pg_dump ${options} --file=prices.dump "$GP_DATABASEURL"`, original.url)
       const unsupported =
@@ -202,7 +208,7 @@ describe('merging a backup with the commands from the manual', { skip, timeout: 
     assert.deepEqual(await readTables(live), before)
   })
 
-  it('accepts the output of pg_dumpall only if it is complete, and one database in it has our tables', async (t) => {
+  it('accepts the output of pg_dumpall only if it is complete, and one database with our tables is selected', async (t) => {
     const { run, succeed } = await openShell(t)
     const [server, live] = [await startOwnPostgres(t), await createTestDatabase(t)]
     await succeed('gossip-price migrate && createdb --template=prices staging', server.url)
@@ -218,8 +224,8 @@ describe('merging a backup with the commands from the manual', { skip, timeout: 
       const { exitCode } = await run(`${commands}; ${MERGE_PLAIN}`, live.url)
       assert.deepEqual([exitCode, await live.query('SELECT network FROM networks')], [3, []], commands)
     }
-    for (const commands of [DETAILS.getBlock('To extract the database'), 'cp one.sql prices.dump']) {
-      await succeed(`${commands}\n${MERGE_PLAIN}`, live.url)
+    for (const commands of [DETAILS.getBlock('To select the database'), `cp one.sql prices.dump; ${MERGE_PLAIN}`]) {
+      await succeed(commands, live.url)
       assert.deepEqual(await live.query('SELECT network FROM networks'), [{ network: 'production' }])
     }
   })
