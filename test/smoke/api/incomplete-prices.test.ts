@@ -74,4 +74,18 @@ describe('a download of a period', () => {
     await database.query('UPDATE signer_quiet_periods SET final_until = $1', [toTime(8)])
     assert.deepEqual(await download(11), [200, 0])
   })
+
+  it('fails for a removed pair too while a new node copies the history, but not once it has caught up', async (t) => {
+    const { database, table, request } = await startNode(t)
+    const firstRound = getRoundAt(Date.now(), INTERVAL_MS) - 20
+    const toTimeMs = (offset: number) => (firstRound + offset) * INTERVAL_MS
+    await table.write([priceRow({ observedAt: toTimeMs(19) }), priceRow({ observedAt: toTimeMs(20) })])
+    const download = async () => (await request('/v1/rounds?format=csv&pair=BTC-USD&from=2020-01-01')).status
+
+    assert.equal(await download(), 503)
+    await table.write([0, 5].map((offset) => priceRow({ pair: 'BTC-USD', observedAt: toTimeMs(offset) })))
+    assert.equal(await download(), 503)
+    await database.query('UPDATE signer_quiet_periods SET final_until = $1', [new Date(toTimeMs(19)).toISOString()])
+    assert.equal(await download(), 200)
+  })
 })
