@@ -121,7 +121,7 @@ class FinalRoundsTest(unittest.TestCase):
         problems: list[NodeProblem] = []
         prices = self.watch_with_hole(on_problem=problems.append)
         cursors = iter([LAST, 0])
-        with patch.object(_final_round_checker, "request_json", lambda *_: {"firstOpenRound": next(cursors, LAST)}):
+        with patch.object(_final_round_checker, "fetch_cursor", lambda *_: next(cursors, LAST)):
             self.assert_fills_hole(prices)
         self.assertEqual([problem.code for problem in problems], ["unreachable"])
 
