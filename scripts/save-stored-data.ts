@@ -107,7 +107,7 @@ async function writeUserFile(
   const { version = assert.fail() } = await machine.getMembership()
   const sourceFlags = ['--url', machine.url, '--pin', version.id]
   if (file === 'archive') await machine.run(['publish', 'archive', ...sourceFlags])
-  if (file === 'backup') await machine.run(['backup', 'backup.tar'])
+  if (file === 'backup') await machine.run(['backup', 'backup.tar', ...(release.backupFlags ?? [])])
   if (file !== 'valued table') return
 
   // The time has no zone, so the table can't be read without the answer that the mapping saves.

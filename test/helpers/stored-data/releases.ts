@@ -12,8 +12,10 @@ export interface StoredRelease {
   readonly signsNoDays?: true
   /** Whether the node has approved a change that the other member hasn't. */
   readonly hasPendingChange?: true
-  /** Each kind of file is saved from the first release of its format, and from the last release. */
+  /** Each kind of file is saved from the first release of its format, and from the releases since 1.19. */
   readonly files?: readonly StoredFile[]
+  /** What `backup` needs for a node whose prices are in an external database. */
+  readonly backupFlags?: readonly string[]
 }
 
 export const STORED_RELEASES: Readonly<Record<string, StoredRelease>> = {
@@ -30,6 +32,11 @@ export const STORED_RELEASES: Readonly<Record<string, StoredRelease>> = {
   '1.14.0': { commit: '3d4b443f' },
   '1.15.0': { commit: '06c322a3', files: ['backup'] },
   '1.19.0': { commit: '026063425', files: ['archive', 'valued table', 'mapping', 'backup'] },
+  '2.0.0': {
+    commit: '43e766529',
+    files: ['archive', 'valued table', 'mapping', 'backup'],
+    backupFlags: ['--without-database'],
+  },
 }
 
 /** What the release has reported about its node. It is saved as `facts.json`. */
