@@ -53,6 +53,8 @@ export interface ReaderContext {
   readonly canReadAllTables: boolean
 }
 
+type PriceToProve = Pick<Attestation, 'id' | 'statement'>
+
 /** Selects the days that overlap a range of rounds. */
 interface SignedRoundsQuery {
   readonly pair: string
@@ -170,19 +172,25 @@ export class SignedDayReader {
   }
 
   /** Proves that a price is part of a signed day. Returns undefined if its day isn't signed or doesn't include it. */
-  async findDayProof(price: Pick<Attestation, 'id' | 'statement'>): Promise<PriceDayProof | undefined> {
-    const { pair, round } = price.statement
-    const [row] = await this.#readPairDays({ pair, from: round, before: round + 1, limit: 1 })
-    if (row === undefined) return undefined
-    const provenRounds = await this.#proveRounds(row)
-    if (provenRounds === undefined) return undefined
-    const proof = provePrice(price, provenRounds)
-    if (proof === undefined) return undefined
+  async findDayProof(price: PriceToProve): Promise<PriceDayProof | undefined> {
+    const proofs = await this.findDayProofs([price])
+    return proofs.get(price.id)
+  }
 
-    const { day } = proof.record
-    const timestamps = await findTimestamps([day], this.timestamps)
-    const timestamp = timestamps.get(day)
-    return timestamp === undefined ? proof : { ...proof, stamp: timestamp }
+  /** Like {@link findDayProof} for many prices, whose days are each read and hashed only once. Prices without a proof are left out. */
+  async findDayProofs(prices: readonly PriceToProve[]): Promise<ReadonlyMap<StatementId, PriceDayProof>> {
+    const proofs = new Map<StatementId, PriceDayProof>()
+    for (const [pair, pairPrices] of Map.groupBy(prices, ({ statement }) => statement.pair)) {
+      for await (const [id, proof] of this.#provePrices(pair, pairPrices)) proofs.set(id, proof)
+    }
+
+    const days = new Set(Array.from(proofs.values(), ({ record }) => record.day))
+    const timestamps = await findTimestamps([...days], this.timestamps)
+    for (const [id, proof] of proofs) {
+      const stamp = timestamps.get(proof.record.day)
+      if (stamp !== undefined) proofs.set(id, { ...proof, stamp })
+    }
+    return proofs
   }
 
   /** Returns the newest records in a range of days, each with its proof, newest first. */
@@ -235,6 +243,27 @@ export class SignedDayReader {
   ): Promise<R[]> {
     if (!(await this.canRead(table))) return []
     return this.query<R>(text, values)
+  }
+
+  /** Goes from the newest price to the oldest. Each query finds the newest signed day that starts at or before a price. */
+  async *#provePrices(pair: string, prices: readonly PriceToProve[]): AsyncGenerator<[StatementId, PriceDayProof]> {
+    const newestFirst = prices.toSorted((a, b) => b.statement.round - a.statement.round)
+    const from = newestFirst.at(-1)?.statement.round
+    if (from === undefined) return
+
+    let firstRoundOfDay = Infinity
+    let provenRounds: ProvenRounds | undefined
+    for (const price of newestFirst) {
+      const { round } = price.statement
+      if (round < firstRoundOfDay) {
+        const [row] = await this.#readPairDays({ pair, from, before: round + 1, limit: 1 })
+        if (row === undefined) return
+        firstRoundOfDay = row.firstRound
+        provenRounds = await this.#proveRounds(row)
+      }
+      const proof = provenRounds && provePrice(price, provenRounds)
+      if (proof !== undefined) yield [price.id, proof]
+    }
   }
 
   async #loadPairs(days: readonly DayNumber[]): Promise<void> {

@@ -26,6 +26,8 @@ import { type FormatFlags, createRowFormat, printPriceList } from './prices-form
 const DOTTED_DATE = /^(?<day>\d\d)\.(?<month>\d\d)\.(?<year>\d{4})/
 /** Planning a statement takes Postgres much longer than looking up one time. A larger batch could reach the statement timeout. */
 const TIMES_PER_QUERY = 100
+/** Each day is hashed once for all times of a group, in whatever order they are. */
+const TIMES_PROVEN_TOGETHER = 2_000
 
 export interface PastPricesFlags extends PriceFilterFlags, TimeRangeFlags, FormatFlags {
   /** Each value is a time, `@FILE` for a file with one time per line, or `-` for standard input. */
@@ -114,11 +116,16 @@ export async function* readPricesAt(
   timesMs: readonly number[],
   { pair, maxAge, json }: PastPricesFlags & { readonly pair: string },
 ): AsyncGenerator<{ readonly lookup: PriceAtTime; readonly priceJson: JsonObject | undefined }> {
-  for (const batch of splitIntoChunks(timesMs, TIMES_PER_QUERY)) {
-    for (const lookup of await reader.getPricesAt(batch, { pair, maxAgeMs: maxAge && maxAge * 1_000 })) {
-      const attestation = lookup.price?.price.attestation
-      const needsProof = json === true && attestation !== undefined
-      const dayProof = needsProof ? await reader.findDayProof(attestation) : undefined
+  const query = { pair, maxAgeMs: maxAge && maxAge * 1_000 }
+  for (const group of splitIntoChunks(timesMs, TIMES_PROVEN_TOGETHER)) {
+    const lookups: PriceAtTime[] = []
+    for (const batch of splitIntoChunks(group, TIMES_PER_QUERY))
+      lookups.push(...(await reader.getPricesAt(batch, query)))
+
+    const attestations = lookups.flatMap(({ price: round }) => round?.price.attestation ?? [])
+    const dayProofs = json === true ? await reader.findDayProofs(attestations) : undefined
+    for (const lookup of lookups) {
+      const dayProof = lookup.price && dayProofs?.get(lookup.price.price.attestation.id)
       yield { lookup, priceJson: toPriceAtJson(lookup, dayProof) }
     }
   }
