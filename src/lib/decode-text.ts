@@ -3,7 +3,7 @@ import { CodedError } from './errors.ts'
 /** This is ample for configuration files: even a list of 100,000 signers takes only 5 MB. */
 const DEFAULT_MAX_SIZE_MB = 16
 
-type TextEncoding = 'utf-8' | 'utf-16le' | 'utf-16be'
+export type TextEncoding = 'utf-8' | 'utf-16le' | 'utf-16be'
 
 /** A file can't be read as text. The message includes the file name, the problem and the fix. */
 export class TextFileError extends CodedError<'not-text'> {

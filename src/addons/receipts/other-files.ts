@@ -2,15 +2,18 @@
  * Decodes the files that users submit for checking. People often pick the wrong file, such as a PDF or an email, so this also
  * recognizes common kinds of file that are not proofs and explains what to do instead.
  */
-import { decodeLeniently, detectEncoding } from '../../lib/decode-text.ts'
+import { type TextEncoding, decodeLeniently, detectEncoding } from '../../lib/decode-text.ts'
 import { tryParseJson } from '../../lib/text.ts'
 import { ProofFileError } from './proof-file-error.ts'
 import { hasSplitCharacter, joinSplitCharacters } from './wrapped-lines.ts'
 
-/** The size limit for files. A year of daily mean prices with their timestamps takes about 26 MB. */
+/** The size limit for one proof. A year of daily mean prices with their timestamps takes about 26 MB. */
 export const MAX_PROOF_FILE_MB = 200
+/** This many bytes at the start of a file reveal its type. */
+export const MAGIC_BYTE_COUNT = 64
 
 export const INCOMPLETE_FILE_MESSAGE = 'it is incomplete: download or copy it again'
+export const CORRUPT_JSON_MESSAGE = 'it is incomplete or corrupt: download or copy it again'
 export const SPREADSHEET_MESSAGE =
   'a table has no signatures. Add the proof that was created with it, whose name ends with -proof.html'
 const UNKNOWN_FILE_MESSAGE = 'it is neither a proof nor a receipt'
@@ -94,7 +97,7 @@ export function describeOtherFile(text: string): string {
   const looksLikeJson = /^\s*[{[]/.test(text)
   if (!looksLikeJson) return findFileType(TEXT_FILE_TYPES, text)?.explanation ?? UNKNOWN_FILE_MESSAGE
 
-  if (tryParseJson(text) === undefined) return 'it is incomplete or corrupt: download or copy it again'
+  if (tryParseJson(text) === undefined) return CORRUPT_JSON_MESSAGE
   return 'it has no signatures: use "gossip-price prove ID" to print a price with its signatures'
 }
 
@@ -105,16 +108,13 @@ export function describeOtherFile(text: string): string {
  * @throws {ProofFileError} if it is a binary file, or conceals one
  */
 export function readDocuments(bytes: Uint8Array): readonly string[] {
-  const binaryType = findFileType(BINARY_FILE_TYPES, readMagicBytes(bytes))
-  if (binaryType !== undefined) throw new ProofFileError('not-a-proof', binaryType.explanation)
-
+  refuseBinaryFile(bytes)
   const text = decodeLeniently(bytes)
   if (text.includes('\0')) throw new ProofFileError('not-a-proof', UNKNOWN_FILE_MESSAGE)
-  if (concealsOtherFile(bytes)) {
-    throw new ProofFileError('not-a-proof', `it conceals a web archive or a PDF. ${ASK_FOR_ORIGINAL}`)
-  }
+  const encoding = detectEncoding(bytes)
+  refuseConcealedFile(bytes, encoding)
   if (isHtmlDocument(text)) {
-    const isSplit = detectEncoding(bytes) === 'utf-8' && hasSplitCharacter(text)
+    const isSplit = encoding === 'utf-8' && hasSplitCharacter(text)
     return [isSplit ? decodeLeniently(joinSplitCharacters(bytes)) : text]
   }
 
@@ -123,20 +123,37 @@ export function readDocuments(bytes: Uint8Array): readonly string[] {
     .split('\n')
     .map((line) => line.trim())
     .filter((line) => line !== '')
-  const isJsonLines = lines.length > 1 && lines.every((line) => /^\{.*\}$/.test(line))
+  const isJsonLines = lines.length > 1 && lines.every(isJsonLine)
   return isJsonLines ? lines : [text]
+}
+
+/** Whether a trimmed line looks like a whole JSON object. It isn't parsed. */
+export function isJsonLine(line: string): boolean {
+  return /^\{.*\}$/.test(line) && !line.includes('\0') && !isHtmlDocument(line)
+}
+
+/** @throws {ProofFileError} if a file that starts with these bytes has a known binary format */
+export function refuseBinaryFile(bytes: Uint8Array): void {
+  const binaryType = findFileType(BINARY_FILE_TYPES, readMagicBytes(bytes))
+  if (binaryType !== undefined) throw new ProofFileError('not-a-proof', binaryType.explanation)
 }
 
 /**
  * In UTF-16, any bytes can pass for the characters of a comment, and a browser reads those bytes once the file is renamed. Real
  * text never matches, because each of its letters has a zero byte.
+ *
+ * @throws {ProofFileError} if the bytes conceal another file
  */
-function concealsOtherFile(bytes: Uint8Array): boolean {
-  return detectEncoding(bytes) !== 'utf-8' && /content-type|%PDF/i.test(new TextDecoder('latin1').decode(bytes))
+export function refuseConcealedFile(bytes: Uint8Array, encoding: TextEncoding): void {
+  if (encoding !== 'utf-8' && /content-type|%PDF/i.test(new TextDecoder('latin1').decode(bytes))) {
+    throw new ProofFileError('not-a-proof', `it conceals a web archive or a PDF. ${ASK_FOR_ORIGINAL}`)
+  }
 }
 
-/** Returns the first 64 bytes of a file as Latin-1 characters, with a dot for each control character. */
+/** Returns the first bytes of a file as Latin-1 characters, with a dot for each control character. */
 function readMagicBytes(bytes: Uint8Array): string {
-  const characters = Array.from(bytes.subarray(0, 64), (byte) => (byte < 0x20 ? '.' : String.fromCharCode(byte)))
+  const characters = Array.from(bytes.subarray(0, MAGIC_BYTE_COUNT), (byte) =>
+    byte < 0x20 ? '.' : String.fromCharCode(byte),
+  )
   return characters.join('')
 }

@@ -1,5 +1,6 @@
 /** Prints the results of commands, and detects what the terminal supports. */
 
+import { once } from 'node:events'
 import pc from 'picocolors'
 import type { Environment } from '../../config/variables.ts'
 import { escapeInvisibleInJson, escapeUnprintable } from '../../lib/text.ts'
@@ -47,6 +48,12 @@ export function printWarning(message: string): void {
 export function printResult({ json }: JsonFlag, objects: object | readonly object[], lines: readonly string[]): void {
   if (json === true) process.stdout.write([objects].flat().map(formatJsonLine).join(''))
   else printLines(lines)
+}
+
+/** Waits until a slow reader of standard output has caught up. Otherwise, a long output would pile up in memory. */
+export async function waitForOutput(): Promise<void> {
+  // `reportOutputErrors` handles a failed write.
+  if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain').catch(() => undefined)
 }
 
 export function supportsEscapeSequences(
