@@ -1,5 +1,8 @@
 import type { Clock } from './clock.ts'
 
+/** By default, each interruption would create an error with a stack trace, which is costly. */
+const INTERRUPTED = new Error('the sleep was interrupted')
+
 export interface Steps {
   /** Returns when the next step is due, on the monotonic clock. Undefined ends the loop, until it is woken again. */
   getNextStepAtMs(): number | undefined
@@ -32,7 +35,7 @@ export class StepLoop {
 
   /** Like {@link wake}, but doesn't start a loop that isn't running. */
   interruptSleep(): void {
-    this.#sleepController.abort()
+    this.#sleepController.abort(INTERRUPTED)
   }
 
   async #run(): Promise<void> {
