@@ -27,6 +27,7 @@ import { measureSignatures } from './signatures.ts'
 import { measureSimulatedTraffic } from './simulated-traffic.ts'
 import { measureHelp, measureIdle, measureStart } from './start-and-idle.ts'
 import { measureStrangerFloods } from './stranger-floods.ts'
+import { measureVerifyMemory } from './verify-memory.ts'
 import { measureVerify } from './verify.ts'
 import { measureCache, measureYear } from './signed-days.ts'
 import { Workbench } from './workbench.ts'
@@ -153,6 +154,11 @@ const SECTIONS: Readonly<Record<string, Section>> = {
     measure: measureSignatures,
   },
   verify: { description: 'throughput of "gossip-price verify"', measure: measureVerify },
+  'verify-memory': {
+    description: 'peak memory of "gossip-price verify" for 25 and 250 MB of "prices --json" (takes several minutes)',
+    optional: true,
+    measure: measureVerifyMemory,
+  },
   commands: {
     description: 'CPU time of each command that reads, verifies or exports prices, with 5 and with 50 days',
     measure: measureCommands,
