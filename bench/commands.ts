@@ -73,6 +73,7 @@ async function timeCommands(workbench: Workbench, version: Version, days: number
     return page
   }
 
+  const [firstId = ''] = sample.statements.keys()
   const [first] = sample.statements.values()
   const from = `--from=${new Date(first?.observedAt ?? 0).toISOString()}`
   const trust = [
@@ -90,7 +91,8 @@ async function timeCommands(workbench: Workbench, version: Version, days: number
   await time('prices --daily', 'prices', from, '--daily')
   await time('prices --daily --html', 'prices', from, '--daily', '--html')
   await time('verify, daily closes', 'verify', findPage('eth-usd'), ...trust)
-  await time('prove', 'prove', 'latest')
+  // The sample ends yesterday, so `prove latest` would refuse its price as stale.
+  await time('prove', 'prove', firstId)
   await time(VERIFY_DATABASE, 'verify', ...trust)
   await time(VERIFY_FILE, 'verify', 'rows.json', ...trust)
   await time('evidence check', 'evidence', 'check', '--dir=.', ...evidenceFiles)
