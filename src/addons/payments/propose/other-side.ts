@@ -193,6 +193,8 @@ function readCell({ rows }: Grid, row: number, column: Column): string {
 }
 
 function hasAmountInText(text: string, base: string): boolean {
+  // Most cells don't contain the name at all, which is much faster to rule out.
+  if (!text.toUpperCase().includes(base)) return false
   return findAmountInText(text, (name) => name.toUpperCase() === base) !== undefined
 }
 
