@@ -1,6 +1,5 @@
 /** Prints the results of commands, and detects what the terminal supports. */
 
-import { once } from 'node:events'
 import pc from 'picocolors'
 import type { Environment } from '../../config/variables.ts'
 import { escapeInvisibleInJson, escapeUnprintable } from '../../lib/text.ts'
@@ -52,8 +51,9 @@ export function printResult({ json }: JsonFlag, objects: object | readonly objec
 
 /** Waits until a slow reader of standard output has caught up. Otherwise, a long output would pile up in memory. */
 export async function waitForOutput(): Promise<void> {
-  // `reportOutputErrors` handles a failed write.
-  if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain').catch(() => undefined)
+  if (!process.stdout.writableNeedDrain) return
+  // The event `drain` never comes once the reader has closed the pipe. `reportOutputErrors` handles a failed write.
+  await new Promise((resolve) => process.stdout.write('', resolve))
 }
 
 export function supportsEscapeSequences(
