@@ -16,7 +16,8 @@ it('gossip-price verify fails if any line of prices --json is forged or cut off'
   const cases = [
     { lines: [LINE, LINE, LINE], exitCode: 0, verdicts: [true, true, true] },
     { lines: [LINE, forgedLine, LINE], exitCode: 1, verdicts: [true, false, true] },
-    { lines: [LINE, LINE, LINE.slice(0, 100)], exitCode: 1, verdicts: [true, true, false] },
+    { lines: [LINE, LINE, LINE.slice(0, 100)], exitCode: 2, verdicts: [true, true, false] },
+    { lines: [forgedLine, LINE, LINE.slice(0, 100)], exitCode: 1, verdicts: [false, true, false] },
   ]
 
   for (const { lines, exitCode, verdicts } of cases) {
