@@ -3,7 +3,12 @@
 import { DNS_ADVICE, isNameServerFailure } from '../../../lib/host-lookups.ts'
 import { getCertificateAdvice } from '../../../lib/http/certificate-errors.ts'
 import { type JsonRpcTransportError, TunnelError } from '../../../lib/http/json-rpc-client.ts'
-import { PROXY_LOGIN_REQUIRED, adviseOnProxy, adviseOnUnusedProxy } from '../../../lib/http/node-proxy.ts'
+import {
+  PROXY_LOGIN_REQUIRED,
+  adviseOnProxy,
+  adviseOnUnsupportedProxy,
+  adviseOnUnusedProxy,
+} from '../../../lib/http/node-proxy.ts'
 
 const FORBIDDEN = 403
 const FIRST_SERVER_ERROR = 500
@@ -27,6 +32,7 @@ export function adviseOnTransportError(
 
   const general = getLookupAdvice(error.message)
   if (proxyVariable === undefined) return { general, proxy: adviseOnUnusedProxy(url) }
+  if (error.message === 'unsupported-proxy') return { proxy: adviseOnUnsupportedProxy(proxyVariable) }
   return { general, proxy: adviseOnProxy(proxyVariable, error instanceof TunnelError ? error.status : undefined) }
 }
 

@@ -59,7 +59,7 @@ describe('an error of an RPC endpoint behind a proxy', () => {
       assert.doesNotMatch(message, /s3cret/)
     }
     for (const { message } of await listErrors(t, proxyUrl, true, 'corp.test, [::FFFF:7f00:1]')) {
-      assert.doesNotMatch(message, /unsupported-proxy/)
+      assert.doesNotMatch(message, /unsupported-proxy|http:\/\/ or https:\/\//)
     }
   })
 
