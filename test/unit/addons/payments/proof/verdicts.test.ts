@@ -155,6 +155,21 @@ describe('the verdict on an edited table', () => {
     assert.equal(await getVerdict(await replaceNumberFormat(bytes, '0.00', '"1"0.00'), list), 'not proven')
   })
 
+  it("matches if the author's status column shows percentages, but not if the amounts do", async (t) => {
+    const rows = [
+      ['Time', 'ETH', 'Paid'],
+      ['2025-04-01T10:05Z', 2, 1],
+    ]
+    const getVerdictWithPercentIn = async (key: string) => {
+      const cells = new Map([[key, { style: { numFmt: '0%' } }]])
+      const workbook = await writeXlsx({ sheets: [{ name: 'Shop', rows, cells }] })
+      const { bytes, list } = await value(t, [workbook], { amount: 'ETH' })
+      return getVerdict(bytes, list)
+    }
+    assert.equal(await getVerdictWithPercentIn('1,2'), 'matches')
+    assert.equal(await getVerdictWithPercentIn('1,1'), 'not proven')
+  })
+
   it('is not proven if the sheets or rows of a workbook were rearranged', async (t) => {
     const original = [
       { name: 'Shop', rows: createRows(1) },
