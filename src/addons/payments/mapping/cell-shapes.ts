@@ -11,13 +11,15 @@ const UUID = String.raw`[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}`
 const HASH = String.raw`0x[\da-f]+|\b(?=[a-z]{0,64}\d)[a-z\d]{16,}`
 const IDENTIFIERS = new RegExp([EMAIL, UUID, HASH].join('|'), 'gi')
 const NUMBERS = /\d+(?:[.,]\d+)*/g
-const ZERO = /^0+(?:[.,]0+)?$/
-const REMARK_IN_BRACKETS = /[([].*/
+/** Matches a zero, also with a currency or a percent sign. */
+const ZERO = /^(?:(?:\p{Sc}|[A-Z]{3}) ?)?0+(?:[.,]0+)?(?: ?(?:[\p{Sc}%]|[A-Z]{3}))?$/u
+/** Matches the end of a cell, from a bracket or from a dash between spaces. */
+const REMARK = /[([].*|(?<= )[–—-] .*/
 
 /** Returns the part of a cell that can say something about its row. Of a customer's name, that is only a remark, as in "Ada (no-show)". */
 export function removeCustomerName(text: string, { normalizedName }: Column): string {
   if (!HEADERS.customer.test(normalizedName)) return text
-  return REMARK_IN_BRACKETS.exec(text)?.[0] ?? ''
+  return REMARK.exec(text)?.[0] ?? ''
 }
 
 /** Replaces dates, identifiers and numbers with `#`. A zero stays, because it often stands for "no". */

@@ -28,6 +28,12 @@ async function listCautions(table: string, options?: Parameters<typeof readTable
     .join('\n')
 }
 
+/** Reads a table with a mapping that has one type column, and no field `ignore`. */
+function listCautionsOfOldMapping(header: string, cells: readonly string[], type: object) {
+  const table = { time: 'Date', amounts: [{ column: 'ETH' }], types: [{ column: header, ...type }] }
+  return listCautions(createTable(header, ...cells), { mapping: JSON.stringify({ version: 1, tables: [table] }) })
+}
+
 const DIRECTIONS = createTable('Sens', 'Entrée', 'Sortie', 'Entrée')
 
 describe('an unread column', () => {
@@ -50,16 +56,19 @@ describe('an unread column', () => {
       assert.equal(await readOutcomes(createTable('Info', ...cells), { time: 'Date' }), '1, 2')
     }
     assert.equal(await readOutcomes('Date;ETH;EUR\n@1;1;2900\n@2;-2;-5800'), '1, -2')
-    assert.equal(await readOutcomes(createTable('Kunde', 'Ada', 'Ben Roy')), '1, 2')
+    assert.equal(await readOutcomes(createTable('Kunde', 'Anne-Marie', 'Ben Roy')), '1, 2')
   })
 
   it('raises it for empty cells, zeros, codes, signs, remarks on names, and other headers above names', async () => {
     for (const [header = '', ...cells] of [
       ['Info', '17', ''],
       ['Info', '1', '0'],
+      ['Info', '2900,00 €', '0,00 €'],
+      ['Info', '100%', '0%'],
       ['Info', '3', '4', '3'],
       ['Tutar', '2900', '-5800'],
       ['Customer', 'Ada', 'Ben (no-show)'],
+      ['Client', 'Anne-Marie', 'Ben - impayé'],
       ['Customer reply', 'Thanks', 'Never mind'],
     ]) {
       assert.equal(
@@ -68,6 +77,17 @@ describe('an unread column', () => {
         `${header}: ${cells.join()}`,
       )
     }
+  })
+
+  it('includes an amount or an asset with a remark in brackets', async () => {
+    const amounts = 'Date;Amount\n@1;1 ETH\n@2;2 ETH (impayé)'
+    assert.deepEqual(await listUnread(amounts), ['amount:# eth | amount:# eth (impaye)'])
+    assert.equal(await readOutcomes(amounts, { treat: ['amount:# eth (impaye)=skip'] }), '1, no-payment')
+    assert.equal(await readOutcomes(amounts, { ignore: 'Amount' }), '1, 2')
+    assert.equal((await listUnread('Date;Amount;Asset\n@1;1;ETH\n@2;2;ETH (impayé)'))?.length, 1)
+
+    assert.equal(await readOutcomes('Date;Amount\n@1;1 ETH\n@2;(2 ETH)'), '1, -2')
+    assert.equal(await readOutcomes('Date;Amount;Asset\n@1;1;ETH\n@2;2;Ethereum (ETH)'), '1, 2')
   })
 
   it('includes the headings between payments, whose rows are named by number', async () => {
@@ -173,6 +193,13 @@ describe('a saved answer', () => {
     assert.deepEqual(await listUnread(createTable('Info', 'Impayé'), { mapping }), ['info:impaye'])
   })
 
+  it("covers the same codes next month, even if they don't repeat, but not a new one", async () => {
+    const options = { amount: 'ETH', ignore: 'Info' }
+    const mapping = await saveMapping(createTable('Info', '3', '4', '3'), options)
+    assert.equal(await readOutcomes(createTable('Info', '3', '4'), { mapping }), '1, 2')
+    assert.deepEqual(await listUnread(createTable('Info', '3', '5'), { mapping }), ['info:5'])
+  })
+
   it('covers any value in a column of free text, except for known words', async () => {
     const mapping = await saveMapping(createTable('Info', 'Logo', 'Flyer', 'Poster'), { ignore: 'Info' })
     assert.equal(await readOutcomes(createTable('Info', 'Banner', 'Icons'), { mapping }), '1, 2')
@@ -200,6 +227,17 @@ describe('a saved answer', () => {
 })
 
 describe('a known word', () => {
+  it('gets a note if a mapping of release 2.0 relies on it as a part of a header or a cell', async () => {
+    const flag = { read: 'flag', values: { paid: 'as signed', 'not paid': 'skip' } }
+    assert.match(await listCautionsOfOldMapping('Not paid', ['x', ''], flag), /"Not paid"/)
+    assert.doesNotMatch(await listCautionsOfOldMapping('Paid', ['x', ''], flag), /"Paid"/)
+    assert.doesNotMatch(await listCautionsOfOldMapping('Paid on', ['2026-11-05', ''], flag), /"Paid on"/)
+
+    const status = { values: { received: 'in', 'never received': 'in' } }
+    assert.match(await listCautionsOfOldMapping('Status', ['received', 'never received'], status), /"never received"/)
+    assert.doesNotMatch(await listCautionsOfOldMapping('Status', ['received'], status), /"Status"/)
+  })
+
   it('under a header such as "Paid" is a yes only if it is a known yes, a date, a count or a hash', async () => {
     const yes = ['yes', 'x', 'oui', 'ja', 'paid', '2026-11-05', '12', `0x${'a'.repeat(64)}`]
     assert.equal(
