@@ -89,8 +89,8 @@ describe('values that differ only in an identifier', () => {
   it('cause a question about a doubtful word, however many rows have it', async () => {
     for (const word of ['debit:', 'dr', 'sold', 'open', 'new']) {
       const values = [1, 2].map((index) => `${word} ${createHash(index)}`)
-      for (const table of [createTable(...values.slice(1)), createTable(...values)]) {
-        assert.equal((await readQuestions(table.replace('Status', 'Type'))).length, 1)
+      for (const text of [createTable(...values.slice(1)), createTable(...values)]) {
+        assert.equal((await readQuestions(text.replace('Status', 'Type'))).length, 1)
       }
     }
   })
