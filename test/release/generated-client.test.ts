@@ -22,7 +22,7 @@ import org.openapitools.client.api.*;
 public class ReadPrice {
   public static void main(String[] args) throws Exception {
     ApiClient client = new ApiClient().setBasePath(args[0]);
-    System.out.println(new PricesApi(client).pricesLatest("ETH-USD", true, null).getLatest().get(0).getPrice());
+    System.out.println(new PricesApi(client).pricesLatest("ETH-USD", true, null, null).getLatest().get(0).getPrice());
     System.out.println(new NetworkApi(client).network().getNetwork());
   }
 }`
