@@ -273,3 +273,12 @@ describe('an untouched table', () => {
     assert.deepEqual(await dropReplacedSheets(tables, [copy]), tables.toSpliced(1, 1))
   })
 })
+
+it('a proof keeps no cells of an ignored column, which the user may delete before sharing the table', async (t) => {
+  const table = 'Time,ETH,Recipient\n2025-04-01T10:05Z,1,Margaret\n2025-04-02T10:05Z,2,Theodore\n'
+  const { text, list } = await value(t, [table], { ignore: 'Recipient' })
+  const sharedText = text.replaceAll(/,(?:Recipient|Margaret|Theodore)/g, '')
+  const comparison = await compareSheets(toFiles([sharedText]), list)
+  assert.equal(comparison.isRight, true)
+  assert.doesNotMatch(JSON.stringify(comparison), /margaret|theodore/i)
+})
