@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, it } from 'node:test'
+import { MAX_AGE_LIMIT_MS } from '../../src/api/last-prices.ts'
 import { toHex } from '../../src/protocol/hex.ts'
 import { type Difference, findDifferences, parseCsv, parseJsonOrJsonLines } from '../helpers/cluster/compare-answers.ts'
 import { MemberMachine } from '../helpers/cluster/mixed-network.ts'
@@ -152,6 +153,12 @@ async function request(url: string) {
   return { status: response.status, headers: Object.fromEntries(headers), body: await parseBody(response) }
 }
 
+/** The stored prices are stale, so this version serves them as the latest only with a parameter that release 2.0 rejects. */
+function toUrl({ url, program }: MemberMachine, target: string): string {
+  if (program !== THIS_VERSION || !target.startsWith('/v1/prices/latest')) return `${url}${target}`
+  return `${url}${target}${target.includes('?') ? '&' : '?'}maxAgeMs=${MAX_AGE_LIMIT_MS}`
+}
+
 /** Starts the machine's node, and returns all of its answers by request or command. */
 async function collectAnswers(t: TestContext, machine: MemberMachine, rootFile: string) {
   // This key is not a member's, so the node adds nothing to the history.
@@ -162,7 +169,7 @@ async function collectAnswers(t: TestContext, machine: MemberMachine, rootFile: 
   for (const [route, targets] of Object.entries(REQUESTS)) {
     const statuses = []
     for (const target of targets) {
-      const response = await request(`${machine.url}${target}`)
+      const response = await request(toUrl(machine, target))
       answers[target] = response
       statuses.push(response.status)
     }
