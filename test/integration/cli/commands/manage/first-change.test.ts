@@ -11,11 +11,12 @@ import { round, testSigner } from '../../../../helpers/protocol/statements.ts'
 /** Starts a statically configured network, and waits until its nodes see each other. */
 async function startNetwork(t: TestContext, quorum: number, signers: number) {
   const database = await createTestDatabase(t)
-  const env = { GP_MINIMUMSIGNERCOUNT: String(quorum) }
+  const env = { GP_MINIMUMSIGNERCOUNT: String(quorum), GP_HTTPADDR: '127.0.0.1:0' }
   const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers, env })
   await network.startBootstrap()
   const names = network.signers.map((_, index) => `node${index + 1}`)
-  await network.startNodes(...names)
+  const [firstNode] = await network.startNodes(...names)
+  const url = firstNode?.httpUrl ?? assert.fail('the node has no HTTP API')
 
   const getMembership = (name: string) => createControlClient(network.getDirectory(name)).getMembership()
   for (const name of names) {
@@ -41,10 +42,9 @@ async function startNetwork(t: TestContext, quorum: number, signers: number) {
   async function readEarlierQuorum(newQuorum: number): Promise<number> {
     const pin = await network.until(async () => {
       const { current, version } = await getMembership('node1')
-      const stored = await database.query('SELECT FROM network_versions WHERE id = $1', [version?.id])
-      return current?.minimum === newQuorum && stored.length > 0 && (version?.id ?? false)
-    }, 'the change is stored')
-    return createTrust(await readPinnedVersions(pin, { database: database.url })).at(round(1)).minimumSigners
+      return current?.minimum === newQuorum && (version?.id ?? false)
+    }, 'the change is signed')
+    return createTrust(await readPinnedVersions(pin, { url })).at(round(1)).minimumSigners
   }
   return { network, runOn, readEarlierQuorum }
 }
