@@ -9,7 +9,7 @@ import { RecordingLogger } from '../../../helpers/recorders.ts'
 
 it('a proposal to sign the current settings is logged with a description', () => {
   const logger = new RecordingLogger()
-  const version = firstVersion([[testSigner(1), 'oslo']])
+  const { version } = firstVersion([[testSigner(1), 'oslo']])
   const adoption = { id: '0x01', change: getVersionChange(version) } as Partial<PendingChange> as PendingChange
   createDecisionLogger(logger)({ requests: [], changes: [adoption] }, version)
   assert.match(logger.at('info').join(), /approval: \w/)
