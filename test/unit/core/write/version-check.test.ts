@@ -85,3 +85,73 @@ describe('the check for network versions', () => {
     assert.equal(check.covers(later), true)
   })
 })
+
+describe('the requests for network versions', () => {
+  const ROW_SIGNERS = [alice, bob, carol].map(({ address }) => address)
+
+  /** Alice's check. A signer's peer id is its address, and `respond` decides the outcome of a request. */
+  function createRequests(t: TestContext, { minimum = 3, respond = async (_peerId: string) => true } = {}) {
+    const clock = new ManualClock()
+    const stopping = new AbortController()
+    t.after(() => stopping.abort())
+    const requested: string[] = []
+    const dialed: string[] = []
+    const check = new VersionCheck({
+      clock,
+      settings: createFixedSettings(getVersionSettings(firstVersion(MEMBERS, { minimum }).version)),
+      localSigner: alice.address,
+      signal: stopping.signal,
+      onChecked: () => undefined,
+      findPeer: (signer) => (signer === alice.address ? undefined : signer),
+      listPeers: () => new Set([bob, carol, dave].map(({ address }) => address)),
+      fetchVersions(peerId) {
+        requested.push(peerId)
+        return respond(peerId)
+      },
+      dial: (peerId) => void dialed.push(peerId),
+    })
+    return { check, clock, stopping, requested, dialed, first: getRoundAt(clock.now().wallMs, INTERVAL_MS) }
+  }
+
+  it("go only to the row's other signers if they respond", async (t) => {
+    const { check, clock, requested, first } = createRequests(t)
+    check.request(first, ROW_SIGNERS)
+    await clock.advance(10_000)
+    assert.deepEqual([check.covers(first), requested], [true, [bob.address, carol.address]])
+  })
+
+  it("go to the others at once if a row's signer fails, without dialing it", async (t) => {
+    const respond = async (peerId: string) => peerId !== bob.address
+    const { check, clock, dialed, first } = createRequests(t, { respond })
+    check.request(first, ROW_SIGNERS)
+    await clock.advance(1)
+    assert.equal(check.covers(first), true)
+    await clock.advance(10_000)
+    assert.deepEqual(dialed, [])
+  })
+
+  it("go to the others after two seconds if a row's signer hangs", async (t) => {
+    const respond = async (peerId: string) => peerId !== bob.address || new Promise<boolean>(() => undefined)
+    const { check, clock, first } = createRequests(t, { respond })
+    check.request(first, ROW_SIGNERS)
+    await clock.advance(1)
+    assert.equal(check.covers(first), false)
+    await clock.advance(2_000)
+    assert.equal(check.covers(first), true)
+  })
+
+  it("go to all signers if the quorum is so small that a row's signers may not know of a change", async (t) => {
+    const { check, clock, requested, first } = createRequests(t, { minimum: 2 })
+    check.request(first, [alice.address, bob.address])
+    await clock.advance(1)
+    assert.deepEqual(requested, [bob.address, carol.address, dave.address])
+  })
+
+  it('are not retried once the node has stopped', async (t) => {
+    const { check, clock, stopping, dialed, first } = createRequests(t, { respond: async () => false })
+    check.request(first, ROW_SIGNERS)
+    stopping.abort()
+    await clock.advance(10_000)
+    assert.deepEqual(dialed, [])
+  })
+})
