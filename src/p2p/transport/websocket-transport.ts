@@ -19,6 +19,7 @@ import { WebSockets, WebSocketsSecure } from '@multiformats/multiaddr-matcher'
 import { multiaddrToUri } from '@multiformats/multiaddr-to-uri'
 import { WebSocket } from 'ws'
 import { hostLookups } from '../../lib/host-lookups.ts'
+import { refuseProxyBypass } from '../../lib/http/node-proxy.ts'
 import { createWebSocketError } from '../peers/dial-errors.ts'
 import { WEBSOCKET_LIMITS, WebSocketConnection } from './websocket-connection.ts'
 import { type AcceptWebSocket, WebSocketListener, toTcpAddress } from './websocket-listener.ts'
@@ -99,8 +100,10 @@ export class WebSocketTransport implements Transport {
   async dial(remoteAddr: Multiaddr, options: DialTransportOptions): Promise<Connection> {
     options.signal.throwIfAborted()
     const url = multiaddrToUri(remoteAddr)
+    const isSecure = url.startsWith('wss:')
+    if (isSecure) refuseProxyBypass(new URL(url.replace('wss:', 'https:')))
     // With NODE_USE_ENV_PROXY, the global agent tunnels through HTTPS_PROXY.
-    const agent = url.startsWith('wss:') ? globalAgent : undefined
+    const agent = isSecure ? globalAgent : undefined
     const websocket = new WebSocket(url, { ...WEBSOCKET_LIMITS, agent, lookup: hostLookups.lookup })
     // The connection must listen before the socket opens, because messages can arrive together with the response.
     const connection = new WebSocketConnection(websocket, {

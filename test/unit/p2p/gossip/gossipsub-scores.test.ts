@@ -2,28 +2,19 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { PeerScore, validatePeerScoreParams, validatePeerScoreThresholds } from '@chainsafe/libp2p-gossipsub/score'
 import { RejectReason } from '@chainsafe/libp2p-gossipsub/types'
-import type { Logger } from '@libp2p/interface'
 import { SCORE_THRESHOLDS, createPeerScoreParams } from '../../../../src/p2p/gossip/gossipsub-scores.ts'
+import { SILENT_COMPONENT_LOGGER } from '../../../../src/p2p/host.ts'
 
 const TOPICS = ['/prices', '/status', '/refusals'] as const
 const [TOPIC] = TOPICS
 const { gossipThreshold, publishThreshold, graylistThreshold } = SCORE_THRESHOLDS
-const silent: Logger = Object.assign(() => undefined, {
-  error: () => undefined,
-  trace: () => undefined,
-  enabled: false,
-  newScope: () => silent,
-})
 
 /** Creates gossipsub's own PeerScore with our parameters and a mocked clock. */
 function createScores(t: TestContext, getScore: (peerId: string) => number = () => 0) {
   t.mock.timers.enable({ apis: ['Date'], now: Date.UTC(2025, 0, 1) })
-  const score = new PeerScore(
-    createPeerScoreParams(TOPICS, getScore),
-    null,
-    { forComponent: () => silent },
-    { scoreCacheValidityMs: 0 },
-  )
+  const score = new PeerScore(createPeerScoreParams(TOPICS, getScore), null, SILENT_COMPONENT_LOGGER, {
+    scoreCacheValidityMs: 0,
+  })
   let messages = 0
   const join = (peer = 'peer'): void => {
     score.addPeer(peer)
