@@ -8,7 +8,7 @@ import { formatSignerLabel } from '../../protocol/network.ts'
 import type { Round } from '../../protocol/statement.ts'
 import { getPendingChanges, listSupporters } from './membership.ts'
 import type { NetworkAgreement } from './network-agreement.ts'
-import { describeSettingChanges } from './network-descriptions.ts'
+import { describeSettingChanges, joinChangeLines } from './network-descriptions.ts'
 
 /** Describes each change that is signed but has not begun in `round`, and then each one that still needs approvals. */
 export function describeWaitingChanges(agreement: NetworkAgreement, root: TrustRoot, round: Round): readonly string[] {
@@ -58,7 +58,7 @@ function summarizeChange(before: NetworkChange, after: NetworkChange): string {
     if (findName(after, signer) === undefined) parts.push(`remove ${formatMembers(before, [signer])}`)
   }
   parts.push(...describeSettingChanges(before, after))
-  return parts.length === 0 ? 'keep the members and settings' : parts.join('; ')
+  return joinChangeLines(parts)
 }
 
 function formatMembers(network: NetworkChange, signers: readonly Address[]): string {
