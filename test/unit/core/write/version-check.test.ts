@@ -86,33 +86,33 @@ describe('the check for network versions', () => {
   })
 })
 
+const ROW_SIGNERS = [alice, bob, carol].map(({ address }) => address)
+
+/** Alice's check. A signer's peer id is its address, and `respond` decides the outcome of a request. */
+function createRequests(t: TestContext, { minimum = 3, respond = async (_peerId: string) => true } = {}) {
+  const clock = new ManualClock()
+  const stopping = new AbortController()
+  t.after(() => stopping.abort())
+  const requested: string[] = []
+  const dialed: string[] = []
+  const check = new VersionCheck({
+    clock,
+    settings: createFixedSettings(getVersionSettings(firstVersion(MEMBERS, { minimum }).version)),
+    localSigner: alice.address,
+    signal: stopping.signal,
+    onChecked: () => undefined,
+    findPeer: (signer) => (signer === alice.address ? undefined : signer),
+    listPeers: () => new Set([bob, carol, dave].map(({ address }) => address)),
+    fetchVersions(peerId) {
+      requested.push(peerId)
+      return respond(peerId)
+    },
+    dial: (peerId) => void dialed.push(peerId),
+  })
+  return { check, clock, stopping, requested, dialed, first: getRoundAt(clock.now().wallMs, INTERVAL_MS) }
+}
+
 describe('the requests for network versions', () => {
-  const ROW_SIGNERS = [alice, bob, carol].map(({ address }) => address)
-
-  /** Alice's check. A signer's peer id is its address, and `respond` decides the outcome of a request. */
-  function createRequests(t: TestContext, { minimum = 3, respond = async (_peerId: string) => true } = {}) {
-    const clock = new ManualClock()
-    const stopping = new AbortController()
-    t.after(() => stopping.abort())
-    const requested: string[] = []
-    const dialed: string[] = []
-    const check = new VersionCheck({
-      clock,
-      settings: createFixedSettings(getVersionSettings(firstVersion(MEMBERS, { minimum }).version)),
-      localSigner: alice.address,
-      signal: stopping.signal,
-      onChecked: () => undefined,
-      findPeer: (signer) => (signer === alice.address ? undefined : signer),
-      listPeers: () => new Set([bob, carol, dave].map(({ address }) => address)),
-      fetchVersions(peerId) {
-        requested.push(peerId)
-        return respond(peerId)
-      },
-      dial: (peerId) => void dialed.push(peerId),
-    })
-    return { check, clock, stopping, requested, dialed, first: getRoundAt(clock.now().wallMs, INTERVAL_MS) }
-  }
-
   it("go only to the row's other signers if they respond", async (t) => {
     const { check, clock, requested, first } = createRequests(t)
     check.request(first, ROW_SIGNERS)
@@ -121,8 +121,7 @@ describe('the requests for network versions', () => {
   })
 
   it("go to the others at once if a row's signer fails, without dialing it", async (t) => {
-    const respond = async (peerId: string) => peerId !== bob.address
-    const { check, clock, dialed, first } = createRequests(t, { respond })
+    const { check, clock, dialed, first } = createRequests(t, { respond: async (peerId) => peerId !== bob.address })
     check.request(first, ROW_SIGNERS)
     await clock.advance(1)
     assert.equal(check.covers(first), true)
@@ -131,8 +130,9 @@ describe('the requests for network versions', () => {
   })
 
   it("go to the others after two seconds if a row's signer hangs", async (t) => {
-    const respond = async (peerId: string) => peerId !== bob.address || new Promise<boolean>(() => undefined)
-    const { check, clock, first } = createRequests(t, { respond })
+    const { check, clock, first } = createRequests(t, {
+      respond: async (peerId) => peerId !== bob.address || new Promise<boolean>(() => undefined),
+    })
     check.request(first, ROW_SIGNERS)
     await clock.advance(1)
     assert.equal(check.covers(first), false)
