@@ -67,14 +67,18 @@ export class ProcessTimeline {
     const knownTimes = this.#statements.get(id)
     const settings = this.#settings.at(statement.round)
     const times = knownTimes ?? { firstSeenMs: now.monoMs, settings, signatureTimesMs: new Map(), quorumMs: undefined }
-    for (const signer of signatures.keys()) {
-      if (!times.signatureTimesMs.has(signer)) times.signatureTimesMs.set(signer, now.monoMs)
-    }
+    recordNewSignatures(times, signatures, now.monoMs)
     if (knownTimes !== undefined) return undefined
 
     this.#statements.set(id, times)
     if (this.#statements.size % PRUNE_PERIOD === 0) this.#prune(now.monoMs, settings)
     return id
+  }
+
+  /** Records that a change has cost a statement its quorum. The late signatures that it had set aside count from now on. */
+  recordReopened({ id, signatures }: Attestation, nowMs: number): void {
+    const times = this.#statements.get(id)
+    if (times !== undefined) recordNewSignatures(times, signatures, nowMs)
   }
 
   recordQuorum(id: StatementId, nowMs: number): void {
@@ -169,6 +173,12 @@ export class ProcessTimeline {
     for (const [id, { firstSeenMs, quorumMs }] of this.#statements) {
       if (firstSeenMs < cutoffMs && quorumMs === undefined) this.#statements.delete(id)
     }
+  }
+}
+
+function recordNewSignatures({ signatureTimesMs }: StatementTimes, signatures: SignatureSet, nowMs: number): void {
+  for (const signer of signatures.keys()) {
+    if (!signatureTimesMs.has(signer)) signatureTimesMs.set(signer, nowMs)
   }
 }
 
