@@ -147,11 +147,11 @@ describe('the requests for network versions', () => {
     assert.deepEqual(requested, [bob.address, carol.address, dave.address])
   })
 
-  it('are not retried once the node has stopped', async (t) => {
-    const { check, clock, stopping, dialed, first } = createRequests(t, { respond: async () => false })
+  it('end when the node stops', async (t) => {
+    const { check, clock, stopping, requested, dialed, first } = createRequests(t, { respond: async () => false })
     check.request(first, ROW_SIGNERS)
     stopping.abort()
     await clock.advance(10_000)
-    assert.deepEqual(dialed, [])
+    assert.deepEqual([requested, dialed], [[bob.address, carol.address], []])
   })
 })
