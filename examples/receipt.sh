@@ -1,6 +1,6 @@
 #!/bin/sh
 # Downloads a receipt for the current price, and saves it for your records if the signers that you trust have signed it.
-# Requires Node.js 24.13.1 or newer (not 25.0 to 25.3):
+# Requires Node.js 26 or newer:
 #   curl --max-time 300 -O $NODES/gossip-price.tgz && npm install ./gossip-price.tgz
 #   sh receipt.sh ETH-USD
 set -eu

@@ -7,7 +7,7 @@
 // Signatures prove each price, but not that a node has listed all of them. The program therefore reads each node
 // separately, and uses a price once more than half of the listed nodes have it in a final round.
 
-// Unlike import statements, these calls work in both CommonJS and ES modules. They require Node.js 20.16 or newer.
+// Unlike import statements, these calls work in both CommonJS and ES modules.
 const { existsSync, readFileSync, renameSync, writeFileSync } = process.getBuiltinModule('node:fs')
 const { setTimeout: sleep } = process.getBuiltinModule('node:timers/promises')
 

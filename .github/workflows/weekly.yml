@@ -22,7 +22,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends nftables iproute2 postgresql-client
       # Without Docker, its tests would be skipped.
@@ -43,7 +43,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
           package-manager-cache: false
       - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends spin gcc
       - run: npm ci

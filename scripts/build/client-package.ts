@@ -35,7 +35,7 @@ export function writeClientPackage(licenses: string): void {
     main: './index.cjs',
     types: './index.d.ts',
     sideEffects: false,
-    engines: { node: '>=20' },
+    engines: { node: '>=26' },
   }
   writeDistFile('client/package.json', `${JSON.stringify(manifest, undefined, 2)}\n`)
 

@@ -37,8 +37,7 @@ interface CombinedSignal {
 
 /**
  * Returns a signal that aborts when any of the sources does. If a source is long-lived, use this instead of
- * `AbortSignal.any`, which leaks: Node.js 24.11 keeps an entry for each call, and later releases still keep a signal that
- * a socket goes on listening to.
+ * `AbortSignal.any`, which leaks: it keeps a signal that a socket goes on listening to.
  */
 export function combineSignals(sources: readonly (AbortSignal | undefined)[]): CombinedSignal {
   const controller = new AbortController()

@@ -1,4 +1,4 @@
-/** Returns a key's value, and creates it first if it is missing. This stands in for `Map.getOrInsertComputed` on Node.js 24. */
+/** Returns a key's value, and creates it first if it is missing. Older browsers have no `Map.getOrInsertComputed`. */
 export function getOrInsert<Key, Value>(
   map: { get(key: Key): Value | undefined; set(key: Key, value: Value): unknown },
   key: Key,

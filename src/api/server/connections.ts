@@ -43,9 +43,6 @@ export function limitConnections(server: Server, getLimit: () => number): void {
 /**
  * Forwards WebSocket connections to libp2p, so that peers can connect through the HTTP port. The API itself doesn't use them.
  *
- * Until libp2p has a handler, the server's `shouldUpgradeCallback` option normally prevents the `upgrade` event. Node.js before
- * 24.9 ignores that option, so the `upgrade` listener also has to refuse such connections.
- *
  * @param getHandler - returns libp2p's handler, or undefined if there is none yet.
  * @returns a function that closes all forwarded connections. The HTTP server can't shut down until they are closed.
  */

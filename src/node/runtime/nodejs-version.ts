@@ -1,7 +1,7 @@
 import versions from '../../../scripts/node-versions.json' with { type: 'json' }
 
 /**
- * Returns a warning if a version of Node.js, such as `24.1.0`, has known security flaws. The npm scripts apply the same rule in
+ * Returns a warning if a version of Node.js, such as `26.1.0`, has known security flaws. The npm scripts apply the same rule in
  * scripts/node-versions.js, which has to run on versions that can't load TypeScript.
  */
 export function describeNodejsFlaws(version: string): string | undefined {

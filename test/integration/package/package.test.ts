@@ -178,7 +178,7 @@ describe('installation', () => {
       },
     )
     assert.equal(exitCode, 78)
-    assert.equal(stderr.match(/gossip-price needs Node 24\.13\.1 or newer .* run npm ci/g)?.length, 1, stderr)
+    assert.equal(stderr.match(/gossip-price needs Node 26 or newer .* run npm ci/g)?.length, 1, stderr)
     assert.doesNotMatch(stderr, / {4}at /)
   })
 

@@ -79,7 +79,7 @@ describe("WebSockets on the HTTP API's port", () => {
     assert.doesNotMatch(responses, /Switching Protocols/)
   })
 
-  it('are refused while there is no handler, even if the server upgrades every request, as before Node.js 24.9', async (t) => {
+  it('are refused while there is no handler, even if the server upgrades every request', async (t) => {
     const server = createServer().listen(0, '127.0.0.1')
     defer(t, () => server[Symbol.asyncDispose]())
     forwardWebSockets(
