@@ -46,13 +46,13 @@ const seed = Number(flags.seed)
 const numRuns = Number(flags.inputs)
 const timeLimitMs = 1_000 * Number(flags.time)
 
-const areFlagsValid = targets.length > 0 && seed >= 0 && numRuns >= 0 && timeLimitMs >= 0
+const areFlagsValid = targets.length > 0 && seed >= 0 && numRuns >= 0 && timeLimitMs > 0
 if (flags.help || !areFlagsValid) {
   process.stdout.write(HELP)
   process.exit(flags.help ? 0 : 1)
 }
 
-const options: FuzzOptions = { seed, numRuns, interruptAfterTimeLimit: timeLimitMs }
+const options: FuzzOptions = { seed, numRuns, timeLimitMs }
 if (flags.path !== undefined) options.path = flags.path
 
 for (const target of targets) {
