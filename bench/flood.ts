@@ -21,7 +21,7 @@ export async function measureFlood(): Promise<Measurement[]> {
   const floodFor = async (durationMs: number): Promise<number> => {
     const endMs = performance.now() + durationMs
     while (performance.now() < endMs) {
-      for (const message of fc.sample(messages, { seed: messageCount, numRuns: 100 })) {
+      for (const message of await fc.sample(messages, { seed: messageCount, numRuns: 100 })) {
         await receive(message)
         messageCount++
       }

@@ -30,7 +30,7 @@ const PATHS = [
 
 const word = fc.oneof(
   fc.constantFrom(...VALUES),
-  fc.string({ unit: fc.anyCharacter, maxLength: 12 }),
+  fc.string({ unit: 'binary', maxLength: 12 }),
   fc.string({ maxLength: 12 }),
 )
 const encoded = fc.oneof(
@@ -45,7 +45,7 @@ it('every request gets a documented response, and never an internal error', asyn
   const { request, logger } = await startApi(t, { limits: { burst: 1e9, requestsPerConnection: 1e6 } })
   const contract = new Contract((await request('/openapi.json')).json())
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom(...PATHS), encoded, query, async (path, id, queryString) => {
+    fc.property(fc.constantFrom(...PATHS), encoded, query, async (path, id, queryString) => {
       const response = await request(`${path.replace(/\{\w+\}/, id)}?${queryString}`)
       // An empty id, or one with dots, leads to another path.
       assert.ok([200, 400, 404].includes(response.status), `${response.status} ${response.body}`)
@@ -74,23 +74,19 @@ it('a stream starts or reports an error for any last event id', async (t) => {
   const contract = new Contract((await request('/openapi.json')).json())
   for (let count = 0; count < 1_100; count++) node.emit({ kind: 'peer', data: { peerId: `peer-${count}`, up: true } })
   await fc.assert(
-    fc.asyncProperty(
-      fc.option(eventId, { nil: undefined }),
-      fc.option(eventId, { nil: undefined }),
-      async (header, id) => {
-        const headers = header === undefined ? {} : { 'last-event-id': header }
-        const after = id === undefined ? '' : `?lastEventId=${encodeURIComponent(id)}`
-        const stream = await openStream(t, { ...server, headers, query: after })
-        if (stream.status === 200) await stream.until(() => stream.lastEventId !== '')
-        else assert.equal(stream.status, 400)
-        assert.match(
-          stream.headers['content-type'] ?? '',
-          stream.status === 200 ? /^text\/event-stream/ : /problem\+json$/,
-        )
-        for (const { event, data } of stream.events) contract.checkEvent(event, data)
-        stream.leave()
-      },
-    ),
+    fc.property(fc.option(eventId, { nil: undefined }), fc.option(eventId, { nil: undefined }), async (header, id) => {
+      const headers = header === undefined ? {} : { 'last-event-id': header }
+      const after = id === undefined ? '' : `?lastEventId=${encodeURIComponent(id)}`
+      const stream = await openStream(t, { ...server, headers, query: after })
+      if (stream.status === 200) await stream.until(() => stream.lastEventId !== '')
+      else assert.equal(stream.status, 400)
+      assert.match(
+        stream.headers['content-type'] ?? '',
+        stream.status === 200 ? /^text\/event-stream/ : /problem\+json$/,
+      )
+      for (const { event, data } of stream.events) contract.checkEvent(event, data)
+      stream.leave()
+    }),
     { numRuns: 40 },
   )
   assert.deepEqual(logger.at('error'), [])
@@ -101,7 +97,7 @@ it('additional headers do not change the response', async (t) => {
   const names = ['accept', 'accept-encoding', 'if-none-match', 'range', 'origin', 'x-forwarded-for', 'x-forwarded-host']
   const paths = ['/v1/prices', '/livez', '/v1/network', '/v1/prices/latest']
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.constantFrom(...paths),
       fc.dictionary(fc.constantFrom(...names), headerText),
       async (path, headers) => {

@@ -26,8 +26,8 @@ const password = fc.string({ minLength: 10, maxLength: 40 }).filter((text) => /[
 const variable = fc.constantFrom(...VARIABLE_NAMES)
 
 describe('secrets do not appear in errors, configuration dumps or logs', () => {
-  it('the percent-encoded password of a database URL', () => {
-    fc.assert(
+  it('the percent-encoded password of a database URL', async () => {
+    await fc.assert(
       fc.property(password, fc.constantFrom('postgres', 'postgresql', 'mysql'), (secret, scheme) => {
         const encoded = encodeURIComponent(secret)
         for (const url of [`${scheme}://user:${encoded}@host/db`, `${scheme}://host/db?password=${encoded}`]) {
@@ -38,8 +38,8 @@ describe('secrets do not appear in errors, configuration dumps or logs', () => {
     )
   })
 
-  it('the password of a malformed database URL', () => {
-    fc.assert(
+  it('the password of a malformed database URL', async () => {
+    await fc.assert(
       fc.property(password, (secret) => {
         const shown = collectVisibleOutput({
           GP_DATABASEURL: `postgres://user:${secret}@host/db`,
@@ -51,8 +51,8 @@ describe('secrets do not appear in errors, configuration dumps or logs', () => {
     )
   })
 
-  it('a valid or invalid private key or network key', () => {
-    fc.assert(
+  it('a valid or invalid private key or network key', async () => {
+    await fc.assert(
       fc.property(
         fc.oneof(
           hexKey,
@@ -76,8 +76,8 @@ describe('secrets do not appear in errors, configuration dumps or logs', () => {
     )
   })
 
-  it('a private key in an unrelated variable, next to any other variable', () => {
-    fc.assert(
+  it('a private key in an unrelated variable, next to any other variable', async () => {
+    await fc.assert(
       fc.property(hexKey, variable, variable, (secret, name, other) => {
         const problems = loadConfig({ [other]: '!', [name]: `0x${secret}` })
         if ('problems' in problems) {
@@ -95,15 +95,15 @@ describe('secrets do not appear in errors, configuration dumps or logs', () => {
 })
 
 describe('any environment', () => {
-  it('results in a configuration or in a list of one-line errors, never in an exception', () => {
+  it('results in a configuration or in a list of one-line errors, never in an exception', async () => {
     const env = fc.dictionary(
       fc.oneof(
         variable,
         fc.string().map((text) => `GP_${text}`),
       ),
-      fc.string({ unit: fc.anyCharacter }),
+      fc.string({ unit: 'binary' }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(env, (values) => {
         const loaded = loadConfig(values)
         if ('config' in loaded) return

@@ -55,7 +55,7 @@ function assertAllStored(node: Pick<TestInbox, 'engine'>): void {
 describe('for any order, duplication and grouping of the same signatures', () => {
   it('the engine has the same signature sets, quorums and rows', async () => {
     await fc.assert(
-      fc.asyncProperty(delivery, async (groups) => {
+      fc.property(delivery, async (groups) => {
         const node = new TestEngine()
         for (const attestation of groups.flat()) node.receive(attestation)
         assertAllStored(node)
@@ -70,7 +70,7 @@ describe('for any order, duplication and grouping of the same signatures', () =>
 
   it('the inbox passes on the same signatures, and recovers each only once', async () => {
     await fc.assert(
-      fc.asyncProperty(delivery, async (groups) => {
+      fc.property(delivery, async (groups) => {
         const node = createTestInbox()
         for (const attestations of groups) {
           const { kind } = await node.receive(...attestations)
@@ -88,7 +88,7 @@ describe('for any order, duplication and grouping of the same signatures', () =>
 
   it('a message is accepted if it contains anything new, and otherwise ignored as known', async () => {
     await fc.assert(
-      fc.asyncProperty(delivery, async (groups) => {
+      fc.property(delivery, async (groups) => {
         const node = createTestInbox()
         const received = new Set<string>()
         for (const attestations of groups) {

@@ -18,21 +18,21 @@ function parseFields(text: string) {
 }
 
 describe('splitting JSON', () => {
-  it('finds the same items as JSON.parse', () => {
+  it('finds the same items as JSON.parse', async () => {
     const property = fc.property(fc.array(values), indents, (items, indent) => {
       const text = indent + JSON.stringify(items, undefined, indent) + indent
       assert.deepEqual(parseItems(text), JSON.parse(text))
     })
-    fc.assert(property, { seed: 1 })
+    await fc.assert(property, { seed: 1 })
   })
 
-  it('finds the same fields as JSON.parse', () => {
+  it('finds the same fields as JSON.parse', async () => {
     const property = fc.property(fc.dictionary(strings, values), indents, (object, indent) => {
       const text = JSON.stringify(object, undefined, indent)
       const expected = Object.entries(JSON.parse(text) as object)
       assert.deepEqual(parseFields(text), expected)
     })
-    fc.assert(property, { seed: 1 })
+    await fc.assert(property, { seed: 1 })
   })
 
   it('refuses malformed arrays and objects', () => {

@@ -34,8 +34,8 @@ function isDecimalText(text: string): boolean {
 }
 
 describe('parsing and formatting prices', () => {
-  it('decimal text with up to 18 decimals is parsed exactly, or rejected because of its size', () => {
-    fc.assert(
+  it('decimal text with up to 18 decimals is parsed exactly, or rejected because of its size', async () => {
+    await fc.assert(
       fc.property(decimal, (parts) => {
         const expected = toExpectedInteger(parts)
         const parsed = parsePrice(formatDecimal(parts))
@@ -47,8 +47,8 @@ describe('parsing and formatting prices', () => {
     )
   })
 
-  it('every price is formatted as text that is parsed as the same price', () => {
-    fc.assert(
+  it('every price is formatted as text that is parsed as the same price', async () => {
+    await fc.assert(
       fc.property(price, (value) => {
         const parsed = parsePrice(formatPrice(value as Parameters<typeof formatPrice>[0]))
         assert.equal(parsed, value)
@@ -57,11 +57,11 @@ describe('parsing and formatting prices', () => {
     )
   })
 
-  it('canonical text is unchanged by parsing and formatting', () => {
+  it('canonical text is unchanged by parsing and formatting', async () => {
     const canonical = decimal.map(({ whole, fraction }) =>
       formatDecimal({ whole: whole.replace(/^0+(?=.)/, ''), fraction: fraction.replace(/0+$/, '') }),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(canonical, (text) => {
         const parsed = parsePrice(text)
         fc.pre(!isPriceParseError(parsed))
@@ -71,17 +71,17 @@ describe('parsing and formatting prices', () => {
     )
   })
 
-  it('decimal text with more than 18 decimals is rejected, even if the additional ones are zeros', () => {
-    fc.assert(
+  it('decimal text with more than 18 decimals is rejected, even if the additional ones are zeros', async () => {
+    await fc.assert(
       fc.property(arbitraryDigits(1, 18), arbitraryDigits(PRICE_DECIMALS + 1, 40), (whole, fraction) => {
         assert.equal(parsePrice(`${whole}.${fraction}`), 'too-precise')
       }),
     )
   })
 
-  it('text from a price source is truncated to 18 decimals, and otherwise parsed like any other', () => {
+  it('text from a price source is truncated to 18 decimals, and otherwise parsed like any other', async () => {
     const rest = arbitraryDigits(0, 120)
-    fc.assert(
+    await fc.assert(
       fc.property(decimal, rest, (parts, beyond) => {
         const fraction = beyond === '' ? parts.fraction : parts.fraction.padEnd(PRICE_DECIMALS, '0')
         const text = formatDecimal({ whole: parts.whole, fraction: fraction + beyond })
@@ -91,7 +91,7 @@ describe('parsing and formatting prices', () => {
     )
   })
 
-  it('text that is not plain decimal is rejected', () => {
+  it('text that is not plain decimal is rejected', async () => {
     const nearlyDecimal = fc
       .array(arbitraryCharacter('0123456789.,-+eE xX_∞٣\n'), { maxLength: 24 })
       .map((parts) => parts.join(''))
@@ -110,8 +110,8 @@ describe('parsing and formatting prices', () => {
       ' 1',
       '1\n',
     )
-    fc.assert(
-      fc.property(fc.oneof(fc.string(), fc.string({ unit: fc.anyCharacter }), nearlyDecimal, named), (text) => {
+    await fc.assert(
+      fc.property(fc.oneof(fc.string(), fc.string({ unit: 'binary' }), nearlyDecimal, named), (text) => {
         fc.pre(!isDecimalText(text))
         assert.equal(parsePrice(text), 'not-decimal')
       }),

@@ -43,8 +43,8 @@ const getAllowed = (all: readonly SignerEntry[], at: Round): Set<string> =>
   )
 
 describe('signer sets', () => {
-  it('allow exactly the signers whose ranges include a round, and count each signer once', () => {
-    fc.assert(
+  it('allow exactly the signers whose ranges include a round, and count each signer once', async () => {
+    await fc.assert(
       fc.property(entries, (all) => {
         const set = createSignerSet(all)
         for (const at of ROUNDS) {
@@ -59,8 +59,8 @@ describe('signer sets', () => {
     )
   })
 
-  it('find the entries to remove so that the others do not overlap', () => {
-    fc.assert(
+  it('find the entries to remove so that the others do not overlap', async () => {
+    await fc.assert(
       fc.property(entries, (all) => {
         const found = findOverlappingEntries(all)
         const others = all.filter((one) => !found.has(one))
@@ -73,8 +73,8 @@ describe('signer sets', () => {
     )
   })
 
-  it('report an overlap of two entries if they share a round', () => {
-    fc.assert(
+  it('report an overlap of two entries if they share a round', async () => {
+    await fc.assert(
       fc.property(entry, entry, (a, b) => {
         const shared = ROUNDS.some((at) => getAllowed([a], at).size > 0 && getAllowed([b], at).size > 0)
         assert.equal(entriesOverlap(a, b), a.address === b.address && shared)
@@ -86,8 +86,8 @@ describe('signer sets', () => {
 })
 
 describe('parsing a signer entry', () => {
-  it('returns the original entry for any valid spelling of the address', () => {
-    fc.assert(
+  it('returns the original entry for any valid spelling of the address', async () => {
+    await fc.assert(
       fc.property(entry, fc.constantFrom('lower', 'upper', 'checksum'), (one, spelling) => {
         const text = formatSignerEntry(one)
         const digits = one.address.slice(2)
@@ -98,8 +98,8 @@ describe('parsing a signer entry', () => {
     )
   })
 
-  it('rejects an address with an invalid checksum', () => {
-    fc.assert(
+  it('rejects an address with an invalid checksum', async () => {
+    await fc.assert(
       fc.property(entry, fc.nat({ max: 39 }), (one, at) => {
         const right = toChecksumAddress(one.address)
         const letter = right.charAt(at + 2)
@@ -113,9 +113,9 @@ describe('parsing a signer entry', () => {
     )
   })
 
-  it('returns an entry or an error message for any text', () => {
-    const anything = fc.oneof(fc.string(), fc.string({ unit: fc.anyCharacter }), entry.map(formatSignerEntry))
-    fc.assert(
+  it('returns an entry or an error message for any text', async () => {
+    const anything = fc.oneof(fc.string(), fc.string({ unit: 'binary' }), entry.map(formatSignerEntry))
+    await fc.assert(
       fc.property(anything, anything, (a, b) => {
         const parsed = parseSignerEntry(`${a}${b}`)
         if ('error' in parsed) assert.notEqual(parsed.error, '')
@@ -127,8 +127,8 @@ describe('parsing a signer entry', () => {
 })
 
 describe('parsing a signer list', () => {
-  it('returns the same list from a variable and from a file with comments, and rejects overlapping entries', () => {
-    fc.assert(
+  it('returns the same list from a variable and from a file with comments, and rejects overlapping entries', async () => {
+    await fc.assert(
       fc.property(entries, (all) => {
         const doOverlap = findOverlappingEntries(all).size > 0
         const inVariable = parseSigners(all.map(formatSignerEntry).join(', '), noFiles)

@@ -52,8 +52,8 @@ describe('formatCsv', () => {
 describe('a cursor', () => {
   const id = fc.uint8Array({ minLength: 32, maxLength: 32 }).map((bytes) => `0x${Buffer.from(bytes).toString('hex')}`)
 
-  it('decodes to the encoded position', () => {
-    fc.assert(
+  it('decodes to the encoded position', async () => {
+    await fc.assert(
       fc.property(fc.nat(), id, (observedAt, text) => {
         const mark = { observedAt, id: text as StatementId }
         assert.deepEqual(decodePriceCursor(encodePriceCursor(mark)), mark)
@@ -63,9 +63,9 @@ describe('a cursor', () => {
     assert.deepEqual(decodeRoundCursor(encodeRoundCursor(mark)), mark)
   })
 
-  it('is rejected with an HttpProblem when it is invalid', () => {
+  it('is rejected with an HttpProblem when it is invalid', async () => {
     const readers = [decodePriceCursor, decodeRoundCursor]
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.oneof(
           fc.string(),
@@ -80,8 +80,8 @@ describe('a cursor', () => {
 })
 
 describe('the event history', () => {
-  it('keeps the newest events by number, and can resume after any of them', () => {
-    fc.assert(
+  it('keeps the newest events by number, and can resume after any of them', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 20 }), fc.nat({ max: 60 }), (limit, count) => {
         const history = new EventBuffer('b', limit)
         for (let number = 1; number <= count; number++) history.add('peer', { number })

@@ -15,8 +15,8 @@ const startMs = fc.nat({ max: 1_000_000_000 })
 const ROUNDING = 1e-6
 
 describe('TokenBucket', () => {
-  it('never grants more than its capacity plus the refill in any period', () => {
-    fc.assert(
+  it('never grants more than its capacity plus the refill in any period', async () => {
+    await fc.assert(
       fc.property(setting, startMs, takes, (bucketSetting, start, steps) => {
         const { capacity, refillPerSecond } = bucketSetting
         const bucket = new TokenBucket(bucketSetting, start)
@@ -38,8 +38,8 @@ describe('TokenBucket', () => {
     )
   })
 
-  it('stays between 0 and its capacity, and a refused take removes no tokens', () => {
-    fc.assert(
+  it('stays between 0 and its capacity, and a refused take removes no tokens', async () => {
+    await fc.assert(
       fc.property(setting, startMs, takes, (bucketSetting, start, steps) => {
         const bucket = new TokenBucket(bucketSetting, start)
         let nowMs = start

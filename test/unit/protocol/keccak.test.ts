@@ -13,14 +13,14 @@ async function load(name: string): Promise<typeof Keccak.keccak256> {
   return keccak256
 }
 
-function compare(keccak256: typeof Keccak.keccak256): void {
+async function compare(keccak256: typeof Keccak.keccak256): Promise<void> {
   const data = Uint8Array.from({ length: 410 }, (_, index) => index % 251)
   for (let length = 0; length <= data.length; length++) {
     const part = data.subarray(0, length)
     assert.deepEqual(keccak256(part), otherKeccak256(part, 'bytes'), `${length} bytes`)
   }
   const anyBytes = fc.uint8Array({ maxLength: 600, size: 'max' })
-  fc.assert(fc.property(anyBytes, (bytes) => assert.deepEqual(keccak256(bytes), otherKeccak256(bytes, 'bytes'))))
+  await fc.assert(fc.property(anyBytes, (bytes) => assert.deepEqual(keccak256(bytes), otherKeccak256(bytes, 'bytes'))))
 }
 
 it('keccak256 uses WebAssembly once it is ready', async (t) => {
@@ -37,13 +37,13 @@ it('keccak256 uses WebAssembly once it is ready', async (t) => {
   })
   const keccak256 = await load('allowed')
   const hasUsedWasm = (): boolean => wasmHashCount > 0
-  for (; !hasUsedWasm(); await nextTurn()) compare(keccak256)
-  compare(keccak256)
+  for (; !hasUsedWasm(); await nextTurn()) await compare(keccak256)
+  await compare(keccak256)
 })
 
 it('keccak256 works where WebAssembly is blocked', async (t) => {
   const refused = t.mock.method(WebAssembly, 'instantiate', () => Promise.reject(new Error('refused')))
   const keccak256 = await load('refused')
   while (refused.mock.callCount() === 0) await nextTurn()
-  compare(keccak256)
+  await compare(keccak256)
 })

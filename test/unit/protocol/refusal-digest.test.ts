@@ -38,8 +38,8 @@ describe('the types of REFUSAL', () => {
 })
 
 describe('refusalData', () => {
-  it('matches the EIP-712 hash computed by viem', () => {
-    fc.assert(
+  it('matches the EIP-712 hash computed by viem', async () => {
+    await fc.assert(
       fc.property(anyRefusal, (sample) => {
         assert.equal(getRefusalDataToSign(sample).digest, hashTypedData(toTypedData(sample)))
         assert.equal(
@@ -64,7 +64,7 @@ describe('a signed refusal', () => {
   it('contains the address of the signer, which viem recovers from the signature', async () => {
     const signer = new NoticeSigner(createLocalSigner(testCurve, carol))
     await fc.assert(
-      fc.asyncProperty(anyRefusal, async (sample) => {
+      fc.property(anyRefusal, async (sample) => {
         const signed = await signer.signRefusal(sample)
         assert.equal(signed.refusal, sample)
         assert.equal(signed.signer, carol.address)

@@ -76,8 +76,8 @@ describe('the types of STATUS', () => {
 })
 
 describe('statusData', () => {
-  it('matches the EIP-712 hash computed by viem', () => {
-    fc.assert(
+  it('matches the EIP-712 hash computed by viem', async () => {
+    await fc.assert(
       fc.property(anyStatus, (nodeStatus) => {
         assert.equal(getStatusDataToSign(nodeStatus).digest, hashTypedData(toTypedData(nodeStatus)))
         assert.equal(
@@ -96,8 +96,8 @@ describe('statusData', () => {
 })
 
 describe('constantsDigest', () => {
-  it('matches the hash of the Constants struct computed by viem', () => {
-    fc.assert(
+  it('matches the hash of the Constants struct computed by viem', async () => {
+    await fc.assert(
       fc.property(anyStatusSettings, (agreed) => {
         const data = toTypedSettings(agreed)
         assert.equal(
@@ -113,7 +113,7 @@ describe('a signed status', () => {
   it('contains the address of the signer, which viem recovers from the signature', async () => {
     const signer = new NoticeSigner(createLocalSigner(testCurve, bob))
     await fc.assert(
-      fc.asyncProperty(anyStatus, async (nodeStatus) => {
+      fc.property(anyStatus, async (nodeStatus) => {
         const signed = await signer.signStatus(nodeStatus)
         assert.equal(signed.status, nodeStatus)
         assert.equal(signed.signer, bob.address)

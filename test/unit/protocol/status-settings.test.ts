@@ -127,8 +127,8 @@ describe('differences', () => {
     assert.equal(describeSettingDifferences(createAgreedSettings(), remote).length, 3)
   })
 
-  it('returns an empty list if and only if the digests are equal', () => {
-    fc.assert(
+  it('returns an empty list if and only if the digests are equal', async () => {
+    await fc.assert(
       fc.property(
         anyStatusSettings,
         anyStatusSettings,

@@ -27,7 +27,7 @@ const TRICKY_NAMES = [
 const memberName = fc.oneof(
   fc.constantFrom('', ...TRICKY_NAMES, ...Object.values(HOSTILE_NAMES)),
   fc.string({ maxLength: 40 }).filter(isMemberName),
-  fc.string({ unit: fc.anyCharacter, maxLength: 3 }).filter(isMemberName),
+  fc.string({ unit: 'binary', maxLength: 3 }).filter(isMemberName),
 )
 const memberList = fc.array(memberName, { minLength: 3, maxLength: 3 }).map((names) => {
   return [toSignedVersionJson(firstVersion(SIGNERS.map((signer, index) => [signer, names[index] ?? ''])))]
@@ -96,7 +96,7 @@ export const PROOF_FILES = { receipt, closes, payments }
 
 /** Asserts that each of `numRuns` generated files is valid, and that a change to any one of its facts is detected. */
 export async function assertValidUntilChanged(file: fc.Arbitrary<string>, numRuns: number): Promise<void> {
-  const property = fc.asyncProperty(file, fc.nat(), async (html, seed) => {
+  const property = fc.property(file, fc.nat(), async (html, seed) => {
     // The indentation makes the checker parse the page instead of comparing bytes.
     assert.equal(await getVerdict(html.replaceAll('\n', '\n  ')), 'valid')
     const copies = changeEachFact(html, seed)

@@ -60,7 +60,7 @@ function listAmounts({ payments }: { payments: readonly { row: number; amount: s
 
 describe('a generated ledger', () => {
   it('applies an answer about one column to no other, even if the answer leaves out the column', async () => {
-    const property = fc.asyncProperty(arbitraryLedger({ layouts: [LAYOUTS.signed] }), async (ledger) => {
+    const property = fc.property(arbitraryLedger({ layouts: [LAYOUTS.signed] }), async (ledger) => {
       const { questions } = await read([ledger], {})
       const question = questions.find(({ option }) => option === 'types')
       fc.pre(question !== undefined && !question.text.includes('"Type"'))
@@ -75,7 +75,7 @@ describe('a generated ledger', () => {
 
   for (const [title, ledgerList] of Object.entries({ alone: oneLedger, 'next to another one': twoLedgers })) {
     it(`gets the right amounts from the offered answers, without a repeated question: ${title}`, async () => {
-      const property = fc.asyncProperty(ledgerList as fc.Arbitrary<Ledger[]>, async (ledgers) => {
+      const property = fc.property(ledgerList as fc.Arbitrary<Ledger[]>, async (ledgers) => {
         assert.deepEqual(
           (await answerQuestions(ledgers)).map(listAmounts),
           ledgers.map(({ payments }) => payments),
@@ -86,7 +86,7 @@ describe('a generated ledger', () => {
   }
 
   it('explains why a question comes back after a partial answer, and still offers that answer', async () => {
-    const property = fc.asyncProperty(arbitraryLedger({ layouts: [LAYOUTS.signed] }), async (ledger) => {
+    const property = fc.property(arbitraryLedger({ layouts: [LAYOUTS.signed] }), async (ledger) => {
       const first = (await read([ledger], {})).questions.find(({ option }) => option === 'types')
       fc.pre(first !== undefined && first.text.includes('"Type"') && first.text.includes('"Status"'))
 

@@ -112,10 +112,8 @@ async function transfer(network: Libp2pNetwork, scenario: Scenario, signal: Abor
 describe('the layers of a connection', () => {
   it("deliver an honest peer's bytes, whatever the chunks, pauses and closes", async ({ signal }) => {
     const network = new Libp2pNetwork()
-    const property = fc.asyncProperty(scenarios, (scenario) => transfer(network, scenario, signal))
-    await fc.assert(
-      property.afterEach(() => network.stop()),
-      { seed: 1, numRuns: 16, examples: [[LATE_RESPONSE]], endOnFailure: true },
-    )
+    const property = fc.property(scenarios, (scenario) => transfer(network, scenario, signal))
+    const plugins = [fc.afterEach(() => network.stop())]
+    await fc.assert(property, { seed: 1, numRuns: 16, examples: [[LATE_RESPONSE]], endOnFailure: true, plugins })
   })
 })

@@ -11,8 +11,8 @@ const arbitraryHex = (bytes: number): fc.Arbitrary<string> =>
   fc.uint8Array({ minLength: bytes, maxLength: bytes }).map((value) => `0x${Buffer.from(value).toString('hex')}`)
 
 describe('co-sign turns', () => {
-  it('let as many signers as fit in the set sign immediately, and all others later, for any signer set and statement', () => {
-    fc.assert(
+  it('let as many signers as fit in the set sign immediately, and all others later, for any signer set and statement', async () => {
+    await fc.assert(
       fc.property(
         arbitraryHex(32),
         fc.uniqueArray(arbitraryHex(20), { minLength: 1, maxLength: 80 }),

@@ -13,8 +13,8 @@ const step = fc.oneof(
 )
 
 describe('the deadline queue', () => {
-  it('returns keys in order of their earliest requested deadline, and omits canceled keys', () => {
-    fc.assert(
+  it('returns keys in order of their earliest requested deadline, and omits canceled keys', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const queue = new DeadlineQueue<string>()
         const expected = new Map<string, number>()

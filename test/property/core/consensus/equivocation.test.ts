@@ -19,7 +19,7 @@ const history = fc.record({
 describe('equivocation detection', () => {
   it('finds exactly the signers of both statements, for any order and delay of signatures', async () => {
     await fc.assert(
-      fc.asyncProperty(history, async ({ parts, maximumSigners, waitMs }) => {
+      fc.property(history, async ({ parts, maximumSigners, waitMs }) => {
         const node = new TestEngine({ maximumSigners })
         const signed = statements.map(() => new Set<string>())
         for (const [index, { statementIndex, by }] of parts.entries()) {

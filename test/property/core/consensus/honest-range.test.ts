@@ -82,8 +82,8 @@ const partialViews = fc
   })
 
 describe('the range check', () => {
-  it('passes only prices within the range that honest signers saw, whatever is missing and however long it has waited', () => {
-    fc.assert(
+  it('passes only prices within the range that honest signers saw, whatever is missing and however long it has waited', async () => {
+    await fc.assert(
       fc.property(partialViews, ({ settings, honest, dishonest, localPrices }) => {
         const proposals = { all: [...honest, ...dishonest], withQuorum: [] }
         const seenPrices = [...localPrices, ...honest.map(({ price }) => price)].map(Number)
@@ -96,8 +96,8 @@ describe('the range check', () => {
     )
   })
 
-  it('passes no price outside the range of the honest proposals, however long it has waited and whichever faulty signers are absent', () => {
-    fc.assert(
+  it('passes no price outside the range of the honest proposals, however long it has waited and whichever faulty signers are absent', async () => {
+    await fc.assert(
       fc.property(rounds, (drawn) => {
         for (const waitedMs of [drawn.waitedMs, 60_000]) assertSafe(drawn, { received: drawn.honest, waitedMs })
       }),
@@ -105,8 +105,8 @@ describe('the range check', () => {
     )
   })
 
-  it('passes no price outside the range of the honest proposals while they are still on their way', () => {
-    fc.assert(
+  it('passes no price outside the range of the honest proposals while they are still on their way', async () => {
+    await fc.assert(
       fc.property(rounds, fc.integer({ min: 0, max: SIGNERS.length }), (drawn, receivedCount) => {
         assertSafe(drawn, { received: drawn.honest.slice(0, receivedCount), waitedMs: ON_TIME_MS - 1 })
       }),
@@ -114,8 +114,8 @@ describe('the range check', () => {
     )
   })
 
-  it('eventually lets every proposal with evidence through if all tolerated signers are down', () => {
-    fc.assert(
+  it('eventually lets every proposal with evidence through if all tolerated signers are down', async () => {
+    await fc.assert(
       fc.property(rounds, ({ settings, honest }) => {
         const proposals = { all: honest, withQuorum: [] }
         for (const candidate of honest) {
@@ -127,8 +127,8 @@ describe('the range check', () => {
     )
   })
 
-  it('passes the median of the honest proposals immediately, whatever the others propose', () => {
-    fc.assert(
+  it('passes the median of the honest proposals immediately, whatever the others propose', async () => {
+    await fc.assert(
       fc.property(rounds, ({ settings, honest, dishonest }) => {
         const median = honest.toSorted((a, b) => Number(a.price - b.price))[honest.length >> 1] ?? assert.fail()
         const proposals = { all: [...honest, ...dishonest], withQuorum: [] }

@@ -40,7 +40,7 @@ const uint64 = fc.oneof(
 )
 const text = fc.oneof(
   fc.string({ maxLength: 64 }),
-  fc.string({ unit: fc.anyCharacter, maxLength: 64 }),
+  fc.string({ unit: 'binary', maxLength: 64 }),
   fc.constant('\uFEFFETH-USD'),
 )
 const arbitraryBytes = (maxLength: number) => fc.uint8Array({ maxLength })
@@ -309,8 +309,8 @@ function testCodec<T>(name: string, codec: Codec<T>): void {
   }
 
   describe(`encoding of ${name}`, () => {
-    it('is reversible, and starts with the version', () => {
-      fc.assert(
+    it('is reversible, and starts with the version', async () => {
+      await fc.assert(
         fc.property(any, (message) => {
           const data = encode(message)
           assert.deepEqual(decode(data), message)
@@ -335,21 +335,21 @@ function testCodec<T>(name: string, codec: Codec<T>): void {
   })
 
   describe(`decoding untrusted bytes as ${name}`, () => {
-    it('returns a message or a malformed-message error for random bytes', () => {
-      fc.assert(
+    it('returns a message or a malformed-message error for random bytes', async () => {
+      await fc.assert(
         fc.property(arbitraryBytes(2_048), (data) => void decodeIfValid(data)),
         { numRuns: 200 },
       )
     })
 
-    it('returns a message or a malformed-message error for modified messages', () => {
+    it('returns a message or a malformed-message error for modified messages', async () => {
       const data = encode(full)
       const edit = fc.record({
         at: fc.nat({ max: data.length }),
         deleteCount: fc.nat({ max: 3 }),
         inserted: arbitraryBytes(3),
       })
-      fc.assert(
+      await fc.assert(
         fc.property(fc.array(edit, { minLength: 1, maxLength: 6 }), (edits) => {
           const mutated = [...data]
           for (const { at, deleteCount, inserted } of edits) mutated.splice(at, deleteCount, ...inserted)
@@ -417,8 +417,8 @@ function testCodec<T>(name: string, codec: Codec<T>): void {
   describe(`another protobuf library with the schema of ${type}`, () => {
     const otherType = loadReferenceType(type)
 
-    it('decodes our messages', () => {
-      fc.assert(
+    it('decodes our messages', async () => {
+      await fc.assert(
         fc.property(any, (message) => {
           const read = otherType.toObject(otherType.decode(Buffer.from(encode(message))), {
             longs: String,
@@ -433,8 +433,8 @@ function testCodec<T>(name: string, codec: Codec<T>): void {
       )
     })
 
-    it('encodes messages that we decode', () => {
-      fc.assert(
+    it('encodes messages that we decode', async () => {
+      await fc.assert(
         fc.property(any, (message) => {
           const data = otherType
             .encode(otherType.fromObject(toOtherLibrary(asInSchema(message), (value) => value) as object))

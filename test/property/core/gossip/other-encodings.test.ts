@@ -71,7 +71,7 @@ for (const [what, testCase] of Object.entries(CASES)) {
       assert.deepEqual(await receive(plain, valid), { kind: 'accept' })
       let unusual = 0
       await fc.assert(
-        fc.asyncProperty(fc.nat({ max: 2 ** 31 }), async (seed) => {
+        fc.property(fc.nat({ max: 2 ** 31 }), async (seed) => {
           const random = seededRandom(seed)
           const data = encodeUnusually(type, toFields(valid) as Record<string, unknown>, (limit) => random.below(limit))
           assert.deepEqual(toFields(data), toFields(valid))

@@ -46,7 +46,7 @@ function flipBit(hex: string, at: number): string {
 describe('keystores', () => {
   it('return the stored key with the correct password, for any password', async () => {
     await fc.assert(
-      fc.asyncProperty(key, password, async (bytes, secret) => {
+      fc.property(key, password, async (bytes, secret) => {
         const opened = await open(await privToLegacyKeystore(bytes.slice(), secret, WEAK_PARAMETERS), secret)
         assert.deepEqual(Buffer.from(opened.privateKey.reveal()), Buffer.from(bytes))
         assert.equal(opened.address, nobleSecp256k1.getAddress(bytes))
@@ -57,7 +57,7 @@ describe('keystores', () => {
 
   it('reject a wrong password, without a password in the error', async () => {
     await fc.assert(
-      fc.asyncProperty(key, password, fc.stringMatching(/^[A-Z]{20}$/), async (bytes, secret, other) => {
+      fc.property(key, password, fc.stringMatching(/^[A-Z]{20}$/), async (bytes, secret, other) => {
         const error = await expectKeyError(await privToLegacyKeystore(bytes.slice(), secret, WEAK_PARAMETERS), other)
         assert.equal(error.code, 'wrong-password')
         assert.ok(!error.message.includes(other))
@@ -70,7 +70,7 @@ describe('keystores', () => {
     const sealed = await privToLegacyKeystore(new Uint8Array(32).fill(7), 'right', WEAK_PARAMETERS)
     const { crypto } = sealed
     await fc.assert(
-      fc.asyncProperty(fc.constantFrom('ciphertext', 'mac', 'salt'), fc.nat({ max: 31 }), async (part, at) => {
+      fc.property(fc.constantFrom('ciphertext', 'mac', 'salt'), fc.nat({ max: 31 }), async (part, at) => {
         const kdfparams = { ...crypto.kdfparams, salt: flipBit(crypto.kdfparams.salt, at) }
         const modified = part === 'salt' ? { ...crypto, kdfparams } : { ...crypto, [part]: flipBit(crypto[part], at) }
         assert.equal((await expectKeyError({ ...sealed, crypto: modified }, 'right')).code, 'wrong-password')
@@ -98,7 +98,7 @@ describe('keystores', () => {
       address: fc.jsonValue(),
     })
     await fc.assert(
-      fc.asyncProperty(fc.oneof(nearlyValid, fc.jsonValue(), fc.string()), async (keystore) => {
+      fc.property(fc.oneof(nearlyValid, fc.jsonValue(), fc.string()), async (keystore) => {
         const { code } = await expectKeyError(keystore, 'right')
         assert.ok(code === 'not-a-keystore' || code === 'damaged', code)
       }),
@@ -137,7 +137,7 @@ describe('keystores', () => {
       fc.constant({ n: 2 ** 18, r: 8, p: 8.5 }),
     )
     await fc.assert(
-      fc.asyncProperty(excessive, async (cost) => {
+      fc.property(excessive, async (cost) => {
         const kdfparams = { ...crypto.kdfparams, ...cost }
         const startMs = getCpuTimeMs()
         const { code } = await expectKeyError({ ...sealed, crypto: { ...crypto, kdfparams } }, 'right')

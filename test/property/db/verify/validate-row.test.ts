@@ -44,15 +44,15 @@ const NUMBER = /^\d+$/
 const byte = fc.integer({ min: 0x20, max: 0x7e }).map((code) => String.fromCharCode(code))
 
 describe('row validation', () => {
-  it('accepts a row as it was signed', () => {
-    fc.assert(
+  it('accepts a row as it was signed', async () => {
+    await fc.assert(
       fc.property(validRow, (row) => assert.deepEqual(findProblemCodes(row), [])),
       { numRuns: 30 },
     )
   })
 
-  it('rejects a row when any character of any column is changed', () => {
-    fc.assert(
+  it('rejects a row when any character of any column is changed', async () => {
+    await fc.assert(
       fc.property(validRow, fc.constantFrom(...COLUMNS), fc.nat(), byte, (row, column, at, character) => {
         const text = row[column] ?? ''
         const position = at % text.length
@@ -66,8 +66,8 @@ describe('row validation', () => {
     )
   })
 
-  it('rejects a row when any column is missing or taken from another row', () => {
-    fc.assert(
+  it('rejects a row when any column is missing or taken from another row', async () => {
+    await fc.assert(
       fc.property(validRow, validRow, fc.constantFrom(...COLUMNS), (row, other, column) => {
         assert.notDeepEqual(findProblemCodes({ ...row, [column]: null }), [])
         fc.pre(row[column] !== other[column])
@@ -77,8 +77,8 @@ describe('row validation', () => {
     )
   })
 
-  it('rejects a row when any bit of any signature is flipped', () => {
-    fc.assert(
+  it('rejects a row when any bit of any signature is flipped', async () => {
+    await fc.assert(
       fc.property(validRow, fc.nat(), fc.integer({ min: 0, max: 65 * 8 - 1 }), (row, which, bit) => {
         const list = JSON.parse(row.signData ?? '') as { signer: string; signature: string }[]
         const entry = list[which % list.length] ?? assert.fail('somebody signed')
@@ -91,8 +91,8 @@ describe('row validation', () => {
     )
   })
 
-  it('rejects a row with any interval that assigns its time to another round', () => {
-    fc.assert(
+  it('rejects a row with any interval that assigns its time to another round', async () => {
+    await fc.assert(
       fc.property(validRow, fc.integer({ min: 1, max: 604_800_000 }), (row, interval) => {
         const observed = Number(row.observedMs)
         const isSame = Math.floor(observed / interval) === Math.floor(observed / INTERVAL_MS)
@@ -101,9 +101,9 @@ describe('row validation', () => {
     )
   })
 
-  it('never throws, for any column values', () => {
-    const any = fc.oneof(fc.string({ unit: fc.anyCharacter }), fc.json(), fc.constant(null), fc.stringMatching(NUMBER))
-    fc.assert(
+  it('never throws, for any column values', async () => {
+    const any = fc.oneof(fc.string({ unit: 'binary' }), fc.json(), fc.constant(null), fc.stringMatching(NUMBER))
+    await fc.assert(
       fc.property(validRow, fc.record(Object.fromEntries(COLUMNS.map((column) => [column, any]))), (row, invalid) => {
         assert.doesNotThrow(() => findProblemCodes({ ...row, ...invalid }))
         for (const column of COLUMNS)

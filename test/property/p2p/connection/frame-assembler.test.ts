@@ -5,9 +5,9 @@ import * as fc from 'fast-check'
 import { createMessageAssembler } from '../../../../src/p2p/connection/message-stream.ts'
 
 describe('FrameAssembler', () => {
-  it('yields the same frames, wherever the chunks end', () => {
+  it('yields the same frames, wherever the chunks end', async () => {
     const messages = fc.array(fc.uint8Array({ maxLength: 300, size: 'max' }))
-    const chunkLengths = fc.infiniteStream(fc.oneof(fc.nat(3), fc.nat(700)))
+    const chunkLengths = fc.iterator(fc.oneof(fc.nat(3), fc.nat(700)), { minLength: Infinity })
     const property = fc.property(messages, chunkLengths, (contents, lengths) => {
       const frames = contents.map((content) => Uint8Array.from(new BinaryWriter().bytes(content).finish()))
       const assembler = createMessageAssembler(300)
@@ -20,6 +20,6 @@ describe('FrameAssembler', () => {
       }
       assert.deepEqual([received, assembler.pendingBytes], [frames, 0])
     })
-    fc.assert(property, { seed: 1 })
+    await fc.assert(property, { seed: 1 })
   })
 })

@@ -121,16 +121,16 @@ const createIds = (count: number) =>
 const encodeRequestFor = (count: number) => encodeSyncRequest({ kind: 'attestations', ids: createIds(count) }, NETWORK)
 
 describe('sync messages', () => {
-  it('round-trip requests through encoding and decoding', () => {
-    fc.assert(
+  it('round-trip requests through encoding and decoding', async () => {
+    await fc.assert(
       fc.property(anyRequest, (request) => {
         assert.deepEqual(decodeRequest(encodeSyncRequest(request, NETWORK)), request)
       }),
     )
   })
 
-  it('round-trip responses through encoding and decoding', () => {
-    fc.assert(
+  it('round-trip responses through encoding and decoding', async () => {
+    await fc.assert(
       fc.property(anyResponse, (response) => {
         assert.deepEqual(decodeResponse(encodeSyncResponse(response, NETWORK)), response)
       }),
@@ -138,9 +138,9 @@ describe('sync messages', () => {
   })
 
   for (const { name, type, bytes, decode } of codecs) {
-    it(`are compatible with another implementation of the schema: ${name}`, () => {
+    it(`are compatible with another implementation of the schema: ${name}`, async () => {
       const message = loadReferenceType(type)
-      fc.assert(
+      await fc.assert(
         fc.property(bytes, (written) => {
           const reencoded = message.encode(message.decode(written)).finish()
           assert.deepEqual(decode(new Uint8Array(reencoded)), decode(written))
@@ -148,9 +148,9 @@ describe('sync messages', () => {
       )
     })
 
-    it(`can be decoded from any valid protobuf encoding: ${name}`, () => {
+    it(`can be decoded from any valid protobuf encoding: ${name}`, async () => {
       const message = loadReferenceType(type)
-      fc.assert(
+      await fc.assert(
         fc.property(bytes, fc.nat(), (written, seed) => {
           const random = seededRandom(seed)
           const value = message.toObject(message.decode(written), { longs: String })
@@ -161,17 +161,17 @@ describe('sync messages', () => {
       )
     })
 
-    it(`are decoded or rejected as malformed when truncated at any position: ${name}`, () => {
-      fc.assert(
+    it(`are decoded or rejected as malformed when truncated at any position: ${name}`, async () => {
+      await fc.assert(
         fc.property(bytes, fc.nat(), (written, cut) => {
           assert.doesNotThrow(() => decode(written.subarray(0, cut % written.length)))
         }),
       )
     })
 
-    it(`are decoded or rejected as malformed for arbitrary bytes: ${name}`, () => {
-      fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (any) => assert.doesNotThrow(() => decode(any))))
-      fc.assert(
+    it(`are decoded or rejected as malformed for arbitrary bytes: ${name}`, async () => {
+      await fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (any) => assert.doesNotThrow(() => decode(any))))
+      await fc.assert(
         fc.property(bytes, fc.nat(), fc.nat({ max: 255 }), (written, position, byte) => {
           const modified = new Uint8Array(written)
           modified[position % modified.length] = byte
@@ -180,8 +180,8 @@ describe('sync messages', () => {
       )
     })
 
-    it(`start with the version: ${name}`, () => {
-      fc.assert(fc.property(bytes, (written) => assert.equal(readMessageVersion(written), 1)))
+    it(`start with the version: ${name}`, async () => {
+      await fc.assert(fc.property(bytes, (written) => assert.equal(readMessageVersion(written), 1)))
     })
   }
 

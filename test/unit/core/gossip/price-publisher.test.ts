@@ -278,7 +278,7 @@ describe('PricePublisher: messages', () => {
   it('does not exceed the message size limit for any batch, and sends every statement once, in order', async () => {
     const size = fc.record({ signatures: fc.integer({ min: 1, max: MAX_SIGNATURES }), long: fc.boolean() })
     await fc.assert(
-      fc.asyncProperty(fc.array(size, { maxLength: 80 }), async (sizes) => {
+      fc.property(fc.array(size, { maxLength: 80 }), async (sizes) => {
         const node = createPublisher({ network: LONGEST_NAME })
         const gathered = sizes.map((one, index) => createSizedAttestation(index, one))
         for (const attestation of gathered) node.publish(attestation)

@@ -82,9 +82,9 @@ function recoverBothWays(curve: Secp256k1, digest: Uint8Array, signature: Signat
 }
 
 describe('both builds of libsecp256k1 and @noble/secp256k1', () => {
-  it('return the same result for modified signatures', () => {
+  it('return the same result for modified signatures', async () => {
     const seen = new Set<string>()
-    fc.assert(
+    await fc.assert(
       fc.property(number, key, modification, (digest, privateKey, modify) => {
         const signature = modify(nobleSecp256k1.sign(toBytes32(digest), toBytes32(privateKey)))
         const results = recoverBothWays(nobleSecp256k1, toBytes32(digest), signature)
@@ -99,8 +99,8 @@ describe('both builds of libsecp256k1 and @noble/secp256k1', () => {
     assert.deepEqual(seen, new Set(kinds))
   })
 
-  it('create identical signatures and addresses', () => {
-    fc.assert(
+  it('create identical signatures and addresses', async () => {
+    await fc.assert(
       fc.property(number, number, (digest, privateKey) => {
         const address = nobleSecp256k1.getAddress(toBytes32(privateKey))
         for (const curve of fastCurves) assert.equal(curve.getAddress(toBytes32(privateKey)), address)

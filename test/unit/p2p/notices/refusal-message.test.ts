@@ -34,8 +34,8 @@ function createWireRefusal(overrides: Parameters<typeof createRefusal>[0]): Wire
 }
 
 describe('parseRefusal: valid refusals', () => {
-  it('decodes the encoded refusals and signatures in order', () => {
-    fc.assert(
+  it('decodes the encoded refusals and signatures in order', async () => {
+    await fc.assert(
       fc.property(fc.array(anyRefusal, { maxLength: 4 }), (refusals) => {
         const message = encodeRefusalMessage(
           refusals.map((one) => ({ ...signed, refusal: { ...one, network } })),

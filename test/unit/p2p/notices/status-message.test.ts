@@ -45,8 +45,8 @@ function withByte(bytes: Uint8Array, index: number, value: number): Uint8Array {
 }
 
 describe('parseStatus: valid statuses', () => {
-  it('decodes the encoded status and its signature', () => {
-    fc.assert(
+  it('decodes the encoded status and its signature', async () => {
+    await fc.assert(
       fc.property(anyStatus, (nodeStatus) => {
         const message = encodeStatusMessage({ ...signed, status: nodeStatus })
         const shaped = parseStatus(StatusMessage.decode(message))

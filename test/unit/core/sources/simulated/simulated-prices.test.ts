@@ -74,10 +74,10 @@ describe('computeSimulatedRates', () => {
     assert.ok(Math.abs(around / direct - 1) < 0.000_05)
   })
 
-  it('returns valid prices for any base currency, time and seed', () => {
+  it('returns valid prices for any base currency, time and seed', async () => {
     const base = fc.stringMatching(/^[A-Z0-9]{1,16}$/)
     const timeMs = fc.integer({ min: 0, max: Date.UTC(2100, 0, 1) })
-    fc.assert(
+    await fc.assert(
       fc.property(base, timeMs, fc.string(), (anyBase, at, seed) => {
         for (const text of Object.values(computeSimulatedRates(anyBase, { seed, timeMs: at }))) {
           assert.ok(!isPriceParseError(parsePrice(text)), text)
