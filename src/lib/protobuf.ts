@@ -137,7 +137,7 @@ class MessageReader extends BinaryReader {
   }
 
   skipField(tag: number): void {
-    const wireType: WireType = tag & WIRE_TYPE_MASK
+    const wireType = (tag & WIRE_TYPE_MASK) as WireType
     const fieldNumber = tag >>> WIRE_TYPE_BITS
     if (fieldNumber === 0) throw new RangeError('invalid field number 0')
     if (wireType === WireType.StartGroup) this.reportDifference('groups')

@@ -29,7 +29,7 @@ export function createSelfSignedCertificate(notAfter = '491231235959Z'): {
   const signature = encodeDer(0x03, Buffer.from([0]), sign('sha256', tbsCertificate, privateKey))
   const base64 = encodeDer(0x30, tbsCertificate, ECDSA_WITH_SHA256, signature).toString('base64')
   return {
-    key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
+    key: privateKey.export({ type: 'pkcs8', format: 'pem' }),
     certificate: `-----BEGIN CERTIFICATE-----\n${base64.replace(/.{64}/g, '$&\n')}\n-----END CERTIFICATE-----\n`,
   }
 }

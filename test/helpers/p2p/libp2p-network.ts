@@ -179,7 +179,9 @@ export class Libp2pNetwork {
       counters,
       received,
       publish: (text) => topic.publish(new TextEncoder().encode(text)),
-      dial: async (other) => void (await host.dial(multiaddr(other.address))),
+      dial: async (other) => {
+        await host.dial(multiaddr(other.address))
+      },
       stop,
     }
   }

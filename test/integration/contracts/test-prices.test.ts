@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import type { Block } from '@ethereumjs/block'
 import { createAddressFromString } from '@ethereumjs/util'
 import { createVM } from '@ethereumjs/vm'
 import {
@@ -62,7 +63,7 @@ describe('TestPrices', () => {
     const { evm, stateManager } = await createVM({ evmOpts: { customPrecompiles } })
     // Solidity calls only addresses that have code.
     await stateManager.putCode(CHEAT_ADDRESS, Uint8Array.of(0))
-    const block = { header } as never
+    const block = { header } as unknown as Block
     const { createdAddress: to = assert.fail() } = await evm.runCall({ data: hexToBytes(test.bytecode), block })
     const data = hexToBytes(encodeFunctionData({ abi: test.abi, functionName: 'testFollowsThePrice' }))
     const { execResult } = await evm.runCall({ to, data, block })

@@ -284,7 +284,7 @@ describe('a remote signer', () => {
       [client.certificate, 'no private key'],
       [client.certificate + other.key, 'does not match the first certificate'],
       [other.certificate + client.certificate + client.key, 'does not match the first certificate'],
-      [client.certificate + String(encrypted), 'private key is encrypted'],
+      [client.certificate + encrypted, 'private key is encrypted'],
       [client.certificate + corrupt, 'private key is corrupt'],
       [client.certificate.replace(/\n\w{8}/, '\n') + client.key, 'certificate is corrupt'],
     ] as const) {

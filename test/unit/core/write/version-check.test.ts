@@ -23,7 +23,7 @@ function createCheck(t: TestContext) {
     settings,
     localSigner: alice.address,
     signal: stopping.signal,
-    onChecked: () => void state.releaseCount++,
+    onChecked: () => state.releaseCount++,
     findPeer: () => undefined,
     listPeers: () => new Set(['bob', 'carol']),
     fetchVersions: async () => state.doPeersRespond,

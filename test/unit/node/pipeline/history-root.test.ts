@@ -27,7 +27,7 @@ function createRoot({ isInMemory = false }: { isInMemory?: boolean } = {}) {
   const table = {
     history: Object.assign(history, {
       readDays: days,
-      getCachedDays: (range: never) => (state.isInMemory ? known(range) : undefined),
+      getCachedDays: (range: Parameters<typeof known>[0]) => (state.isInMemory ? known(range) : undefined),
     }),
   }
   const root = createHistoryRoot({ ...table, clock, logger }, WHOLE)

@@ -40,7 +40,7 @@ describe('the stream muxer', () => {
     createTestMuxer(client, clock)
     createTestMuxer(server, new ManualClock())
     let pings = 0
-    server.addEventListener('message', () => void pings++)
+    server.addEventListener('message', () => pings++)
     // The mock connections deliver messages in later turns of the event loop.
     for (let second = 0; second < 110; second++) {
       await clock.advance(1_000)

@@ -29,7 +29,7 @@ async function startWatch(t: TestContext, disk: { tryToWrite(): void; failures?:
 describe('disk watch', () => {
   it('writes to the disk once a minute', async (t) => {
     let writes = 0
-    const { watch, runChecks } = await startWatch(t, { tryToWrite: () => void writes++ })
+    const { watch, runChecks } = await startWatch(t, { tryToWrite: () => writes++ })
     assert.equal(writes, 1)
     await runChecks(3)
     assert.equal(writes, 1)
