@@ -4,8 +4,6 @@ A node that has deleted old days, or has never copied them, returns no rows for 
 lists their signed records, which is how the client notices.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from ._known_rounds import KnownRounds, read_rounds

@@ -1,7 +1,5 @@
 """EIP-712 digests, and the verification of signatures over them."""
 
-from __future__ import annotations
-
 import math
 import re
 import sys
@@ -19,7 +17,7 @@ from ._settings import Settings
 from ._types import Signature
 
 # eth_account imports py_ecc, which raises the recursion limit to 100,000. Endless recursion in the application would then
-# crash the process instead of raising RecursionError.
+# run a hundred times deeper before it raises RecursionError.
 _recursion_limit = sys.getrecursionlimit()
 try:
     from eth_account.messages import encode_typed_data

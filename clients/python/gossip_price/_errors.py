@@ -1,9 +1,7 @@
 """Failures of single nodes, and how they are combined into the PriceError that the caller sees."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 from ._types import NodeProblem, PriceError
 
@@ -54,7 +52,7 @@ def to_price_error(problems: Sequence[NodeProblem]) -> PriceError:
     future_count = sum(problem.message == FUTURE_PRICE_MESSAGE for problem in problems)
     is_local_clock_behind = future_count > 1 and 2 * future_count > len(problems)
     if is_local_clock_behind:
-        now = datetime.now(timezone.utc).isoformat(timespec="seconds")
+        now = datetime.now(UTC).isoformat(timespec="seconds")
         message = (
             f"this device's clock is behind: it shows {now}, but {future_count} nodes have later prices. Set the clock"
         )

@@ -1,7 +1,5 @@
 """Follows a node's server-sent events, which tell `watch_prices` when to poll."""
 
-from __future__ import annotations
-
 import math
 import threading
 from collections.abc import Callable

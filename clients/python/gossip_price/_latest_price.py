@@ -1,11 +1,9 @@
 """The public function `latest_price`."""
 
-from __future__ import annotations
-
 import math
 import time
-from datetime import datetime, timezone
-from typing import TYPE_CHECKING
+from datetime import UTC, datetime
+from typing import Unpack
 
 from ._errors import to_price_error
 from ._pinned_trust import refresh_trust
@@ -14,9 +12,6 @@ from ._query_nodes import NodeResult, query_nodes
 from ._round_prices import compute_round_prices
 from ._settings import Options, Settings, parse_settings
 from ._types import Price, PriceError
-
-if TYPE_CHECKING:
-    from typing_extensions import Unpack
 
 
 def latest_price(pair: str, **options: Unpack[Options]) -> Price:
@@ -35,7 +30,7 @@ def latest_price(pair: str, **options: Unpack[Options]) -> Price:
 
     newest = newest_rounds.prices[-1]
     if newest.time.timestamp() < time.time() - settings.max_age:
-        now = datetime.now(timezone.utc).isoformat(timespec="seconds")
+        now = datetime.now(UTC).isoformat(timespec="seconds")
         message = (
             f"the newest price for {pair} is older than max_age: it is from {newest.time.isoformat()}, "
             f"and this device's clock shows {now}"

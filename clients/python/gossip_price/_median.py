@@ -1,17 +1,12 @@
 """Selects the statement (a signed price) that provides the price of a round."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
-from typing import TypeVar
 
 from ._verify_statement import ListedStatement
 
-_Statement = TypeVar("_Statement", bound=ListedStatement)
 
-
-def select_undisputed(statements: Sequence[_Statement]) -> list[_Statement]:
+def select_undisputed[Statement: ListedStatement](statements: Sequence[Statement]) -> list[Statement]:
     """Returns the undisputed statements of one round, without duplicates.
 
     A statement is disputed if another statement for the same slot (round and proposer) also has a quorum.
@@ -31,12 +26,12 @@ def select_undisputed(statements: Sequence[_Statement]) -> list[_Statement]:
     return list({statement.id: statement for statement in undisputed}.values())
 
 
-def find_median_statement(statements: Sequence[_Statement]) -> _Statement | None:
+def find_median_statement[Statement: ListedStatement](statements: Sequence[Statement]) -> Statement | None:
     """Returns the median of one round's undisputed statements, or the lower of the middle two.
 
     If the statements come from several sources, only the source with the most statements is considered.
     """
-    by_source: defaultdict[str, list[_Statement]] = defaultdict(list)
+    by_source: defaultdict[str, list[Statement]] = defaultdict(list)
     for statement in select_undisputed(statements):
         by_source[statement.source].append(statement)
     if not by_source:

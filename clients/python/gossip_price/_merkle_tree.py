@@ -1,7 +1,5 @@
 """Merkle trees that are compatible with OpenZeppelin's `MerkleProof`."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -5,18 +5,14 @@ response, so shortening it would cut off slow nodes. Instead, a request that get
 with a short timeout. Both use the same opener, so an application's TLS settings and handlers still apply.
 """
 
-from __future__ import annotations
-
 import socket
 import threading
 from collections.abc import Callable
 from concurrent.futures import FIRST_COMPLETED, Future, wait
 from http import HTTPStatus
 from http.client import HTTPResponse
-from typing import Any, TypeVar
+from typing import Any
 from urllib.error import HTTPError
-
-_Result = TypeVar("_Result")
 
 # The second request starts after this fraction of the timeout.
 _HEAD_START_FRACTION = 0.1
@@ -24,9 +20,9 @@ _HEAD_START_FRACTION = 0.1
 _ADDRESS_FRACTION = 0.2
 
 
-def download_from_any_address(
-    send: Callable[[float], HTTPResponse], read: Callable[[HTTPResponse], _Result], host: str | None, timeout: float
-) -> _Result:
+def download_from_any_address[Result](
+    send: Callable[[float], HTTPResponse], read: Callable[[HTTPResponse], Result], host: str | None, timeout: float
+) -> Result:
     """Returns what `read` makes of the response, or raises the error of `send` or `read`.
 
     :param send: sends the request with a given socket timeout
@@ -49,8 +45,8 @@ def download_from_any_address(
     return second.result()
 
 
-def start_in_thread(action: Callable[[], _Result]) -> Future[_Result]:
-    attempt: Future[_Result] = Future()
+def start_in_thread[Result](action: Callable[[], Result]) -> Future[Result]:
+    attempt: Future[Result] = Future()
 
     def run() -> None:
         try:

@@ -3,8 +3,6 @@
 A node's cursor is its first round that is not final. Nobody signs it, so it can only make the client doubt a list of prices.
 """
 
-from __future__ import annotations
-
 from collections.abc import Container
 
 from ._errors import TIMEOUT_MESSAGE, NodeError

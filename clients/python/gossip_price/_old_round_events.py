@@ -1,7 +1,5 @@
 """Limits how often a node's events can make `watch_prices` read old rounds."""
 
-from __future__ import annotations
-
 import math
 import time
 

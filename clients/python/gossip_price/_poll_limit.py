@@ -1,7 +1,5 @@
 """Limits how often `watch_prices` polls."""
 
-from __future__ import annotations
-
 import math
 
 _POLL_SPACING_SECONDS = 0.25

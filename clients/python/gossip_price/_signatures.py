@@ -4,8 +4,6 @@ Pickled prices refer to this module, `LazyPrice`, `_find_signatures`, `valid_sig
 Don't rename or move them, or prices that an older client pickled will no longer load.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from decimal import Decimal
 from functools import cached_property

@@ -6,16 +6,11 @@ signal handler may set it too.
 The waits have short steps even without an event, because on Windows, Ctrl-C doesn't end a wait for a lock.
 """
 
-from __future__ import annotations
-
 import queue
 import threading
 import time
 from collections.abc import Iterator
 from concurrent.futures import Future, wait
-from typing import TypeVar
-
-_Item = TypeVar("_Item")
 
 _POLL_SECONDS = 0.25
 
@@ -46,7 +41,7 @@ def sleep_unless_stopped(seconds: float, stop_event: threading.Event | None) -> 
         seconds -= step
 
 
-def get_unless_stopped(items: queue.Queue[_Item], deadline: float, stop_event: threading.Event | None) -> _Item:
+def get_unless_stopped[Item](items: queue.Queue[Item], deadline: float, stop_event: threading.Event | None) -> Item:
     """Waits for the next item of a queue.
 
     :param deadline: a time of `time.monotonic`, or infinity
@@ -63,14 +58,14 @@ def get_unless_stopped(items: queue.Queue[_Item], deadline: float, stop_event: t
                 raise
 
 
-def wait_for_result(future: Future[_Item]) -> _Item:
+def wait_for_result[Item](future: Future[Item]) -> Item:
     """Like `future.result()`, but Ctrl-C ends it on every system."""
     while not future.done():
         wait([future], _POLL_SECONDS)
     return future.result()
 
 
-def yield_unless_stopped(items: list[_Item], stop_event: threading.Event | None) -> Iterator[_Item]:
+def yield_unless_stopped[Item](items: list[Item], stop_event: threading.Event | None) -> Iterator[Item]:
     """Raises StoppedError instead of yielding the next item once the event is set."""
     for item in items:
         raise_if_stopped(stop_event)

@@ -1,22 +1,16 @@
 """Runs requests in parallel, in a call that Ctrl-C or an application's time limit may interrupt."""
 
-from __future__ import annotations
-
 import threading
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import replace
-from typing import TypeVar
 
 from ._errors import NodeError
 from ._settings import Settings
 from ._stop_event import wait_for_result
 from ._types import PriceError
-
-_Item = TypeVar("_Item")
-_Result = TypeVar("_Result")
 
 
 @contextmanager
@@ -46,7 +40,9 @@ def open_thread_pool(size: int) -> Iterator[ThreadPoolExecutor]:
         pool.shutdown(wait=False, cancel_futures=True)
 
 
-def map_in_pool(pool: ThreadPoolExecutor, action: Callable[[_Item], _Result], items: Iterable[_Item]) -> Iterator[_Result]:
+def map_in_pool[Item, Result](
+    pool: ThreadPoolExecutor, action: Callable[[Item], Result], items: Iterable[Item]
+) -> Iterator[Result]:
     """Like `pool.map`, but Ctrl-C ends it on every system."""
     tasks = deque(pool.submit(action, item) for item in items)
     try:

@@ -1,31 +1,28 @@
 """Parses the dates and times that users pass. Timestamps are milliseconds since the Unix epoch."""
 
-from __future__ import annotations
-
 import re
 import sys
 import time as system_time
 import warnings
-from datetime import date, datetime, time, timedelta, timezone, tzinfo
-from typing import Any, Union
+from datetime import UTC, date, datetime, time, timedelta, tzinfo
+from typing import Any
 
 from ._types import PriceError
 
-Moment = Union[datetime, date, str]
+type Moment = datetime | date | str
 """A time, or a date that stands for the start of that day. Strings such as 2026-11-20 and 2026-11-20T14:05:00Z work too.
 
 Dates are interpreted in the option `time_zone`, or in UTC if it isn't set. Times without a time zone are also interpreted
 in `time_zone`, but in local time if it isn't set.
 """
 
-EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 HOUR_MS = 3_600_000
 DAY_MS = 86_400_000
 
 _TIME_PATTERN = re.compile(
-    r"(?P<date>\d{4}-\d\d-\d\d)[T ](?P<hour_and_minute>\d\d:\d\d)"
-    r"(?::(?P<second>\d\d)(?:\.(?P<fraction>\d+))?)?"
-    r" ?(?:(?P<utc>Z|UTC|GMT)|(?P<offset_hours>[+-]\d\d)(?::?(?P<offset_minutes>\d\d))?)?",
+    r"(?P<local_time>\d{4}-\d\d-\d\d[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?)"
+    r" ?(?:(?P<utc>Z|UTC|GMT)|(?P<offset>[+-]\d\d(?::?\d\d)?))?",
     re.ASCII | re.IGNORECASE,
 )
 
@@ -39,7 +36,7 @@ def to_datetime(time_ms: int) -> datetime:
 
 
 def to_date(time_ms: int, zone: tzinfo | None) -> date:
-    return to_datetime(time_ms).astimezone(zone or timezone.utc).date()
+    return to_datetime(time_ms).astimezone(zone or UTC).date()
 
 
 def divide_rounding_up(dividend: int, divisor: int) -> int:
@@ -53,7 +50,7 @@ def parse_time(value: Any, zone: tzinfo | None, index: int | None = None) -> int
     :raises PriceError: if the value is not a date or a time
     """
     try:
-        return _to_timestamp(_parse_datetime(value, zone).astimezone(timezone.utc))
+        return _to_timestamp(_parse_datetime(value, zone).astimezone(UTC))
     except (TypeError, ValueError) as error:
         position = "" if index is None else f" at index {index}"
         expected = "a date, a datetime, or a string such as 2026-11-20 or 2026-11-20T14:05:00Z"
@@ -65,7 +62,7 @@ def parse_period(start: Moment, end: Moment | None, zone: tzinfo | None) -> tupl
 
     :raises PriceError: if a time is invalid, or if there is an end and the start is in the future or after it
     """
-    now_ms = int(datetime.now(timezone.utc).timestamp() * 1000)
+    now_ms = int(datetime.now(UTC).timestamp() * 1000)
     start_ms = parse_time(start, zone)
     if end is None:
         return start_ms, now_ms
@@ -91,7 +88,7 @@ def resolve_time_of_day(day: date, time_of_day: str, zone: tzinfo | None) -> int
     """
     if time_of_day == "24:00":
         return resolve_time_of_day(day + timedelta(days=1), "00:00", zone)
-    local_time = datetime.combine(day, time.fromisoformat(time_of_day), zone or timezone.utc)
+    local_time = datetime.combine(day, time.fromisoformat(time_of_day), zone or UTC)
     return _to_timestamp(max(_get_both_interpretations(local_time)))
 
 
@@ -121,7 +118,7 @@ def _parse_datetime(value: Any, zone: tzinfo | None) -> datetime:
         value = date.fromisoformat(text) if is_date else datetime.fromisoformat(_normalize_iso_time(text))
 
     if not isinstance(value, datetime):
-        return datetime.combine(value, time(), zone or timezone.utc)
+        return datetime.combine(value, time(), zone or UTC)
     if value.tzinfo is not None:
         return value
 
@@ -132,20 +129,14 @@ def _parse_datetime(value: Any, zone: tzinfo | None) -> datetime:
 
 
 def _normalize_iso_time(text: str) -> str:
-    """Converts an exported time, such as 2026-11-20 14:05:00.5+00, to the strict format that Python 3.9 can parse."""
+    """Rewrites the zone of an exported time, such as 2026-11-20 14:05:00 UTC, so that `fromisoformat` accepts it."""
     match = _TIME_PATTERN.fullmatch(text)
     if match is None:
+        # Otherwise, `fromisoformat` would accept Z as the separator between the date and the time.
         return text.replace("Z", "+00:00")
 
-    offset = ""
-    if match["utc"]:
-        offset = "+00:00"
-    elif match["offset_hours"]:
-        offset = f"{match['offset_hours']}:{match['offset_minutes'] or '00'}"
-
-    second = match["second"] or "00"
-    microseconds = (match["fraction"] or "")[:6].ljust(6, "0")
-    return f"{match['date']}T{match['hour_and_minute']}:{second}.{microseconds}{offset}"
+    offset = "+00:00" if match["utc"] else match["offset"] or ""
+    return match["local_time"] + offset
 
 
 def _warn_if_ambiguous(local_time: datetime) -> None:
@@ -175,4 +166,4 @@ def _warn_if_ambiguous(local_time: datetime) -> None:
 
 def _get_both_interpretations(local_time: datetime) -> tuple[datetime, datetime]:
     """Converts a local time to UTC with the offsets from before and after a clock change. Usually both are equal."""
-    return local_time.replace(fold=0).astimezone(timezone.utc), local_time.replace(fold=1).astimezone(timezone.utc)
+    return local_time.replace(fold=0).astimezone(UTC), local_time.replace(fold=1).astimezone(UTC)

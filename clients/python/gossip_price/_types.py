@@ -1,7 +1,5 @@
 """The public result types and the public exception."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from datetime import date, datetime

@@ -1,7 +1,5 @@
 """Parses and hashes a network version, which is the list of members and settings that the members sign."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 
@@ -10,7 +8,7 @@ from eth_hash.auto import keccak
 from ._eip712 import compute_struct_digest, hash_string
 
 # The message that members sign, as /v1/network/versions returns it.
-Version = dict[str, Any]
+type Version = dict[str, Any]
 
 _EIP712_TYPES = {
     "NetworkVersion": [

@@ -1,7 +1,5 @@
 """Requests to a host with several addresses."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import socket

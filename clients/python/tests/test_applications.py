@@ -1,7 +1,5 @@
 """Tests that the client doesn't get in the way of the program around it."""
 
-from __future__ import annotations
-
 import _thread
 import inspect
 import json
@@ -12,7 +10,7 @@ import sys
 import threading
 import unittest
 from collections.abc import Callable, Iterator
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 from types import CodeType, FrameType
@@ -264,7 +262,7 @@ class TimeLimitTest(unittest.TestCase):
             raise TimeLimit
 
         self.addCleanup(signal.signal, signal.SIGUSR1, signal.signal(signal.SIGUSR1, raise_time_limit))
-        start = datetime.fromtimestamp((FIRST + 1) * INTERVAL, timezone.utc)
+        start = datetime.fromtimestamp((FIRST + 1) * INTERVAL, UTC)
         for function in (gossip_price.prices, gossip_price.price_at, gossip_price.daily_prices):
             with self.subTest(function.__name__):
                 self.assert_ends_while_node_hangs(partial(function, "ETH-USD", start))

@@ -1,7 +1,5 @@
 """Tests that watch_prices yields the prices that its polls have missed, once their rounds are final."""
 
-from __future__ import annotations
-
 import math
 import threading
 import unittest

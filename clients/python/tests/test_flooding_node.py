@@ -1,7 +1,5 @@
 """Tests a node that sends too much. test/unit/client/flooding-node.test.ts has the same cases."""
 
-from __future__ import annotations
-
 import gzip
 import threading
 import time

@@ -1,7 +1,5 @@
 """Runs the client on test/vectors/raised-quorum.json, like every other verifier."""
 
-from __future__ import annotations
-
 import json
 import threading
 import time

@@ -1,7 +1,5 @@
 """Tests the warning that watch_prices issues when it gets no prices."""
 
-from __future__ import annotations
-
 import threading
 import time
 import unittest

@@ -1,7 +1,5 @@
 """Tests how much work one node can cause. test/unit/client/work-limits.test.ts has the same cases."""
 
-from __future__ import annotations
-
 import json
 import threading
 import unittest
@@ -48,7 +46,8 @@ def create_false_versions(count: int) -> list[Any]:
 
 def read_chain(versions_by_node: list[list[Any]], stop_event: threading.Event | None = None) -> list[Any]:
     settings = parse_settings("ETH-USD", {"nodes": NODES, "pin": compute_version_id(FIRST_VERSION["version"])})
-    with patch.object(_pinned_trust, "request_from_all_nodes", return_value=dict(zip(NODES, versions_by_node))):
+    responses = dict(zip(NODES, versions_by_node, strict=False))
+    with patch.object(_pinned_trust, "request_from_all_nodes", return_value=responses):
         return list(_pinned_trust.refresh_trust(replace(settings, stop_event=stop_event)).versions)
 
 

@@ -3,8 +3,6 @@
 In strict mode, mypy reports every `type: ignore` comment on a line that it accepts.
 """
 
-from __future__ import annotations
-
 from gossip_price import Price
 from gossip_price._day_records import DayRecord, DayRules, verify_day, verify_record_in_history
 from gossip_price._proven_days import ProvenDays
