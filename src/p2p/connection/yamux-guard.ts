@@ -29,9 +29,7 @@ export const STREAM_WINDOW_BYTES: number = 256 * 1024
  * enlarging their windows, or keep sending pings, without ever reading.
  */
 const MAX_UNSENT = { bytes: 16 * 1024 * 1024, frames: 16_384 }
-/** A window is enlarged when half of it is used up, as in the Go implementation. */
-const MIN_WINDOW_UPDATE_BYTES = STREAM_WINDOW_BYTES / 2
-/** After this long without a write, a smaller update is sent too. It shows that this node is alive, which saves the peer a ping. */
+/** After this long without a write, data gets an empty window update. It shows that this node is alive, which saves the peer a ping. */
 export const SIGN_OF_LIFE_AFTER_MS = 10_000
 /** A batch is written when it reaches this length, so that a sender soon notices if the socket is full. */
 export const FLUSH_THRESHOLD_BYTES: number = 16 * 1024
@@ -47,10 +45,12 @@ interface GuardOptions {
 /**
  * The layer between Noise and yamux. It covers these behaviors of `@libp2p/yamux`:
  *
- * - It buffers a frame of any length before it checks that length, and lets a peer open and reset streams at any rate. The guard passes
+ * - It takes quadratic time for a frame that arrives in many pieces, and lets a peer open and reset streams at any rate. The guard passes
  *   on only whole frames within our limits.
- * - It responds to every data frame with a window update, and writes each frame separately. Every write costs an encryption and a system
- *   call, and wakes up the peer. The guard adds up window updates, and joins the frames of one tick.
+ * - It writes each frame separately. Every write costs an encryption and a system call, and wakes up the peer. The guard joins the frames
+ *   of one tick.
+ * - It doesn't respond to data until half of a window is used up. A node that only listens, such as a bootstrap node, would be pinged by
+ *   all of its peers. The guard sends a sign of life.
  * - It sends from microtasks, where an error from a closing connection would end the process. The guard aborts the connection instead.
  */
 export class YamuxGuard extends AbstractMessageStream {
@@ -58,8 +58,6 @@ export class YamuxGuard extends AbstractMessageStream {
   readonly #options: GuardOptions
   readonly #assembler = new FrameAssembler(measureFrame)
   readonly #streamLimits: StreamLimits
-  /** The sum of the window updates that haven't been sent. */
-  readonly #withheldBytes = new WeakMap<Stream, number>()
   readonly #batch: Uint8Array[] = []
   #batchBytes = 0
   #unsentFrames = 0
@@ -80,8 +78,7 @@ export class YamuxGuard extends AbstractMessageStream {
   override send(data: Bytes): boolean {
     const frame = data.subarray()
     const type = readField(frame, FIELDS.type)
-    if (type === WINDOW_UPDATE_TYPE && readField(frame, FIELDS.flags) === 0) this.#addWindowUpdate(frame)
-    else this.#addToBatch(frame)
+    this.#addToBatch(frame)
     // After the last frame, libp2p may close the socket before this tick ends.
     if (type === GO_AWAY_TYPE || this.#batchBytes >= FLUSH_THRESHOLD_BYTES) this.#flush()
     return this.writeStatus === 'writable' && !this.writableNeedsDrain
@@ -117,23 +114,14 @@ export class YamuxGuard extends AbstractMessageStream {
       this.onData(frame)
       const dataBytes = frame.length - HEADER_BYTES
       const stream = dataBytes > 0 ? this.#findStream(frame) : undefined
-      if (stream !== undefined) this.#streamLimits.recordFrame(stream, dataBytes)
+      if (stream === undefined) continue
+      this.#streamLimits.recordFrame(stream, dataBytes)
+      if (this.#isSignOfLifeDue()) this.#addToBatch(encodeEmptyWindowUpdate(stream))
     }
   }
 
-  #addWindowUpdate(frame: Uint8Array): void {
-    const stream = this.#findStream(frame)
-    // A closed stream needs no window.
-    if (stream === undefined) return
-    const totalBytes = (this.#withheldBytes.get(stream) ?? 0) + readField(frame, FIELDS.length)
-    const silentMs = this.#batch.length > 0 ? 0 : this.#options.clock.now().monoMs - this.#lastWriteAtMs
-    const isDue = totalBytes >= MIN_WINDOW_UPDATE_BYTES || silentMs >= SIGN_OF_LIFE_AFTER_MS
-    this.#withheldBytes.set(stream, isDue ? 0 : totalBytes)
-    if (!isDue) return
-
-    const update = Uint8Array.from(frame)
-    new DataView(update.buffer).setUint32(FIELDS.length.offset, totalBytes)
-    this.#addToBatch(update)
+  #isSignOfLifeDue(): boolean {
+    return this.#batch.length === 0 && this.#options.clock.now().monoMs - this.#lastWriteAtMs >= SIGN_OF_LIFE_AFTER_MS
   }
 
   #addToBatch(frame: Uint8Array): void {
@@ -167,6 +155,13 @@ function measureFrame(start: Uint8Array): number | undefined {
   const dataBytes = readField(start, FIELDS.length)
   if (dataBytes > STREAM_WINDOW_BYTES) throw new Error(`a frame of ${dataBytes} bytes is longer than a stream's window`)
   return HEADER_BYTES + dataBytes
+}
+
+function encodeEmptyWindowUpdate(stream: Stream): Uint8Array {
+  const frame = new Uint8Array(HEADER_BYTES)
+  frame[FIELDS.type.offset] = WINDOW_UPDATE_TYPE
+  new DataView(frame.buffer).setUint32(FIELDS.streamId.offset, Number(stream.id))
+  return frame
 }
 
 /** Reads a big-endian field of a complete header. A `DataView` would make V8 allocate a separate buffer for every short frame. */

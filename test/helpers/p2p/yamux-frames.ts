@@ -27,6 +27,10 @@ export function encodeOpenAndReset(streamId: number): Buffer {
   return encodeHeader(TYPES.windowUpdate, FLAGS.syn | FLAGS.reset, streamId, 0)
 }
 
+export function encodeWindowUpdate(streamId: number, bytes: number): Buffer {
+  return encodeHeader(TYPES.windowUpdate, FLAGS.none, streamId, bytes)
+}
+
 export function encodeDataHeader(streamId: number, dataBytes: number): Buffer {
   return encodeHeader(TYPES.data, FLAGS.none, streamId, dataBytes)
 }

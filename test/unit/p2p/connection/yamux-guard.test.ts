@@ -19,6 +19,7 @@ import {
   encodeOpen,
   encodeOpenAndReset,
   encodePingResponse,
+  encodeWindowUpdate,
   repeatFrames,
 } from '../../../helpers/p2p/yamux-frames.ts'
 
@@ -141,7 +142,20 @@ describe('a burst of small frames', () => {
     const writes = recordWrites(socket)
     receive(32, 10)
     await nextTurn()
-    assert.equal(Buffer.concat(writes).length, 12)
+    assert.deepEqual(Buffer.concat(writes), encodeWindowUpdate(1, 0))
+  })
+
+  it('gets no such update if the node responds to it anyway', async () => {
+    const { clock, socket, open } = connect()
+    const { stream, receive } = open('/test')
+    receive(1)
+    await clock.advance(SIGN_OF_LIFE_AFTER_MS)
+
+    const writes = recordWrites(socket)
+    stream.addEventListener('message', () => stream.send(Uint8Array.of(7)))
+    receive(1)
+    await nextTurn()
+    assert.deepEqual(Buffer.concat(writes), encodeData(1, Uint8Array.of(7)))
   })
 
   it('is sent in order and in a few writes, also from a loop that awaits each frame', async () => {
