@@ -63,16 +63,16 @@ export function describeDialError(error: unknown): DialFailure {
   if (code !== 'wrong-peer') return { code, reason: REASONS[code] }
 
   // The Noise library reports the actual peer id only in its error message.
-  const actualPeer = /identity key (?<peerId>\w+) does not match/.exec(message)?.groups?.['peerId'] ?? 'a different one'
+  const actualPeer = /peer id (?<peerId>\w+) does not match/.exec(message)?.groups?.['peerId'] ?? 'a different one'
   return { code, reason: `the peer at this address is ${actualPeer}, not the one after /p2p/` }
 }
 
 function classifyDialError(error: unknown): DialErrorCode {
-  // When a WebSocket fails to open, a browser provides only an event without any details.
-  if (error instanceof Event) return 'no-web-socket'
   if (!(error instanceof Error)) return 'other'
+  // When a WebSocket fails to open, a browser provides only an event without any details.
+  if (error.cause instanceof Event) return 'no-web-socket'
   if (error.name === 'EncryptionFailedError') {
-    return error.message.includes('does not match expected remote identity') ? 'wrong-peer' : 'handshake'
+    return error.message.includes('does not match expected remote peer id') ? 'wrong-peer' : 'handshake'
   }
   return CODES_BY_CAUSE[error.name] ?? CODES_BY_CAUSE[getErrorCode(error)] ?? 'other'
 }

@@ -5,6 +5,7 @@ import { type IncomingMessage, type Server, createServer as createHttpServer } f
 import { type AddressInfo, type Socket, createServer } from 'node:net'
 import { type TestContext, afterEach, describe, it } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import { webSockets } from '@libp2p/websockets'
 import { multiaddr } from '@multiformats/multiaddr'
 import { WebSocket as WsWebSocket } from 'ws'
 import { stripPeerId } from '../../../../src/p2p/peers/addresses.ts'
@@ -176,7 +177,7 @@ async function dialRawServer(t: TestContext, { host }: TestNode) {
   const [{ headers }, socket] = (await once(server, 'upgrade')) as [IncomingMessage, Socket]
   t.after(() => socket.destroy())
   const received: Buffer[] = []
-  socket.on('data', (data) => received.push(data))
+  socket.on('data', (data: Buffer) => received.push(data))
   socket.on('end', () => socket.destroy())
   socket.on('error', () => socket.destroy())
 
@@ -318,5 +319,14 @@ describe('a node behind an HTTPS proxy', { timeout: 300_000 }, () => {
       () => logger.at('warn').some((line) => /the WebSocket connection failed/.test(line)),
       'the warning is logged',
     )
+  })
+
+  it("is reported with the same cause by a browser's transport, which gets no details", async (t) => {
+    const server = createHttpServer((_request, response) => response.writeHead(404).end()).listen(0, '127.0.0.1')
+    t.after(() => server.close())
+    await once(server, 'listening')
+    const { host } = await network.startNode({ idle: true, listen: [], clientTransports: [webSockets()] })
+    const address = multiaddr(`/ip4/127.0.0.1/tcp/${(server.address() as AddressInfo).port}/ws`)
+    await assert.rejects(host.dial(address), (error) => describeDialError(error).code === 'no-web-socket')
   })
 })
