@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict'
+import { findPackageJSON } from 'node:module'
 import { describe, it } from 'node:test'
+import { pathToFileURL } from 'node:url'
 import { BinaryWriter } from '@bufbuild/protobuf/wire'
 import { RPC as RpcCodec } from '@chainsafe/libp2p-gossipsub/message'
+import { reader as createReader } from 'protons-runtime'
 import {
   MAX_CHUNKS_PER_RPC,
   MAX_UNSENT_RPCS,
@@ -64,6 +67,13 @@ describe('an inbound gossip stream', () => {
     assert.equal(stream.status, 'open')
     stream.onData(new BinaryWriter().bytes(Buffer.concat([control, control, control])).finish())
     assert.equal(stream.status, 'aborted')
+  })
+
+  it("has its fields counted by a reader with the same code as the one in gossipsub's protons-runtime", async () => {
+    const manifest = findPackageJSON('protons-runtime', import.meta.resolve('@chainsafe/libp2p-gossipsub'))
+    const entryPoint = new URL('dist/src/index.js', pathToFileURL(manifest ?? assert.fail()))
+    const { reader: createGossipsubReader } = await import(entryPoint.href)
+    assert.equal(String(createReader(RPC).constructor), String(createGossipsubReader(RPC).constructor))
   })
 
   it('keeps its limits for the data that is read after it has closed', () => {
