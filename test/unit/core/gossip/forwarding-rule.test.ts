@@ -107,8 +107,9 @@ describe('a message that costs more tokens than it has new signatures', () => {
 describe('the forwarding limit', () => {
   it("reserves half of the peers' rate limit for the node's own messages, and still uses every message", async () => {
     const node = createTestInbox({}, { limits: { messages: { capacity: 4, refillPerSecond: 1 } } })
-    let validate: ValidateMessage = assert.fail
-    node.openInbox({ ...silentTopic, start: (validator) => void (validate = validator) }).start()
+    const started = Promise.withResolvers<ValidateMessage>()
+    node.openInbox({ ...silentTopic, start: started.resolve }).start()
+    const validate = await started.promise
     const sendProposal = async (signer: TestSigner) => {
       const proposal = attestFake(statement({ proposer: signer.address }), signer)
       const { kind } = await validate(encodeMessage([proposal]), SIGNER_PEER)
