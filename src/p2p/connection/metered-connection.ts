@@ -86,7 +86,7 @@ export class MeteredConnection extends AbstractMultiaddrConnection {
     // Nobody is left to read the responses to a peer's last bytes, and an error would discard the rest of those bytes.
     if (this.inner.status !== 'open') return { sentBytes, canSendMore: true }
 
-    // `@libp2p/tcp` sends each piece of a list in a packet of its own, even the two bytes of a Noise message's length.
+    // `@libp2p/websockets` sends each piece of a list in a message of its own, even the two bytes of a Noise message's length.
     const joined = data.subarray()
     return { sentBytes, canSendMore: this.inner.send(this.#cipher?.encrypt(joined) ?? joined) }
   }

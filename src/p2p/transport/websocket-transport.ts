@@ -61,7 +61,7 @@ export class SharedHttpServer {
 
 /**
  * A node's WebSocket transport, built on the `ws` package. `@libp2p/websockets` accepts huge and compressed messages, and keeps reading
- * a connection that has been paused or aborted.
+ * a connection that has been paused.
  */
 export class WebSocketTransport implements Transport {
   readonly [transportSymbol] = true
