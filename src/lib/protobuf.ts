@@ -137,7 +137,8 @@ class MessageReader extends BinaryReader {
   }
 
   skipField(tag: number): void {
-    const wireType = (tag & WIRE_TYPE_MASK) as WireType
+    // oxlint-disable-next-line typescript/no-unsafe-enum-assignment -- `skip` throws for a value that is not a wire type
+    const wireType: WireType = tag & WIRE_TYPE_MASK
     const fieldNumber = tag >>> WIRE_TYPE_BITS
     if (fieldNumber === 0) throw new RangeError('invalid field number 0')
     if (wireType === WireType.StartGroup) this.reportDifference('groups')
