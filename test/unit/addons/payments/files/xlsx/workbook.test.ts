@@ -32,6 +32,10 @@ async function open(bytes: Uint8Array, isValued = false): Promise<Spreadsheet> {
   return openSpreadsheet({ name: 'a.xlsx', bytes }, { isValued })
 }
 
+async function readRows(parts: Parts) {
+  return (await open(await packParts(parts))).grids[0]?.rows
+}
+
 /** Adds cells to the first rows of the first sheet, and reads the result. */
 async function writeCopy(original: Parts, added: readonly (readonly AddedCell[])[] = [CELLS]): Promise<Copy> {
   const file = await open(await packParts(original))
@@ -249,10 +253,6 @@ describe('a workbook is refused', () => {
 
 // The proofs of earlier releases only match their tables if the workbook library goes on reading cells in the same way.
 describe('the cells of a workbook', () => {
-  async function readRows(parts: Parts) {
-    return (await open(await packParts(parts))).grids[0]?.rows
-  }
-
   it('keep the time zone of an ISO date', async () => {
     const time = '2026-11-05T14:05:06+09:00'
     const parts = createParts(createSheetXml(`<row r="1"><c r="A1" t="d"><v>${time}</v></c></row>`))
