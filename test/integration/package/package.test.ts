@@ -37,12 +37,8 @@ describe('the npm package', () => {
     assert.deepEqual(unexpected, [])
   })
 
-  it('has no telemetry: only a checkout installs Scarf, where it is both blocked and disabled', () => {
-    const { packages } = JSON.parse(readRepositoryFile('package-lock.json'))
-    const { allowScripts, scarfSettings } = JSON.parse(readRepositoryFile('package.json'))
-    assert.equal(packages['node_modules/@scarf/scarf'].dev, true)
-    assert.equal(allowScripts['@scarf/scarf'], false)
-    assert.deepEqual(scarfSettings, { enabled: false })
+  it('does not depend on Scarf, whose install script reports installations', () => {
+    assert.doesNotMatch(readRepositoryFile('package-lock.json'), /@scarf\//)
   })
 
   it('bundles a dependency, which a global install from git relies on', () => {
