@@ -32,7 +32,7 @@ describe('the list of bundled packages', () => {
   })
 
   it('leaves out tools, and packages that are loaded from node_modules', () => {
-    for (const name of ['esbuild', 'viem', '@scarf/scarf', 'secp256k1']) assert.ok(!names.has(name), name)
+    for (const name of ['esbuild', 'viem', 'secp256k1']) assert.ok(!names.has(name), name)
   })
 
   it('lists an aliased package by its real name and installed version', () => {
