@@ -251,7 +251,7 @@ describe('a workbook is refused', () => {
   })
 })
 
-// The proofs of earlier releases only match their tables if the workbook library goes on reading cells in the same way.
+// The proofs of earlier releases only match their tables if the workbook library keeps reading cells in the same way.
 describe('the cells of a workbook', () => {
   it('keep the time zone of an ISO date', async () => {
     const time = '2026-11-05T14:05:06+09:00'
@@ -259,7 +259,7 @@ describe('the cells of a workbook', () => {
     assert.deepEqual(await readRows(parts), [[time]])
   })
 
-  it('include a filled-down formula that has no result, so that its payment is not taken for an empty cell', async () => {
+  it('include a filled-down formula without a result, so that its payment is not skipped', async () => {
     const first = '<row r="1"><c r="A1"><f t="shared" ref="A1:A2" si="0">1+1</f></c></row>'
     const second = '<row r="2"><c r="A2"><f t="shared" si="0"/></c></row>'
     assert.deepEqual(await readRows(createParts(createSheetXml(first + second))), [[2], ['=']])
