@@ -29,7 +29,7 @@ export const STREAM_WINDOW_BYTES: number = 256 * 1024
  * enlarging their windows, or keep sending pings, without ever reading.
  */
 const MAX_UNSENT = { bytes: 16 * 1024 * 1024, frames: 16_384 }
-/** After this long without a write, data gets an empty window update. It shows that this node is alive, which saves the peer a ping. */
+/** After this long without a write, a node responds to incoming data with an empty window update, so that the peer needs no ping. */
 export const SIGN_OF_LIFE_AFTER_MS = 10_000
 /** A batch is written when it reaches this length, so that a sender soon notices if the socket is full. */
 export const FLUSH_THRESHOLD_BYTES: number = 16 * 1024
