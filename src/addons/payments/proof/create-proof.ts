@@ -1,4 +1,5 @@
 import type { PricesOfDay } from '../../../client/client.d.ts'
+import { signaturesForProof } from '../../../client/index.ts'
 import { memoize } from '../../../lib/memoize.ts'
 import { DAY_MS, listZoneOffsets } from '../../../lib/time.ts'
 import type { PriceDayProof, SignedRecord, TimestampProof } from '../../../protocol/days/day-proof.ts'
@@ -40,7 +41,8 @@ export function createPaymentsProof(
       for (const round of rounds) neededRounds.add(round)
       moments.push(priceRequest)
     } else if (price.verifiedPrice !== undefined && price.verifiedPrice.signatures.length > 0) {
-      const { price: decimal, round, time, source, proposer, signatures } = price.verifiedPrice
+      const { price: decimal, round, time, source, proposer } = price.verifiedPrice
+      const signatures = signaturesForProof(price.verifiedPrice)
       const signedPrice = { price: decimal, round, observedAt: time.getTime(), source, proposer, signatures }
       moments.push({ ...priceRequest, signedPrice } as MomentProof)
     }

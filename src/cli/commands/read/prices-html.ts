@@ -36,7 +36,7 @@ export async function writeDailyClosesFile(
   const isSimulated = isSimulatedNetwork(network)
 
   const range = isSimulated ? await readSimulatedRange(reader, network, flags) : await readRange(reader, pair, flags)
-  const proveRange = (first: number) => createDailyClosesProof(reader, { ...range, first }, latestPrice)
+  const proveRange = (first: number) => createDailyClosesProof(reader, { ...range, first }, { network, pair })
   const wholeProof = await proveRange(range.first)
   const skippedCount = countLeadingDaysToDrop(wholeProof)
   const proof = dropTrailingUnprovenDays(skippedCount === 0 ? wholeProof : await proveRange(range.first + skippedCount))
@@ -99,7 +99,7 @@ async function readSimulatedRange(
  */
 function countLeadingDaysToDrop(proof: ClosesProof): number {
   const { prices } = verifyClosesProof(proof)
-  const firstPricedIndex = proof.days.findIndex((day) => day.close !== null || day.isUnproven === true)
+  const firstPricedIndex = proof.days.findIndex((day) => day.close !== null)
   const count = prices.slice(0, Math.max(0, firstPricedIndex)).findLastIndex(isUnproven) + 1
   const firstKept = prices[count]
   if (count > 0 && firstKept !== undefined) {
