@@ -30,6 +30,7 @@ describe('the terms of a feed with --signers', () => {
     const honest = await startNode(t)
     const changes = [
       [{ minimumSigners: 4 }],
+      [{ minimumSigners: 6 }],
       [{ quietPeriodMs: 86_400_000 }],
       [{ intervalMs: 60_000 }],
       [{ source: 'kraken' }],
@@ -60,12 +61,38 @@ describe('the terms of a feed with --signers', () => {
     await assert.rejects(choose([liar], { threshold: 8 }), /--threshold/)
   })
 
+  it('need --threshold if the reported quorum is unsafe for that many signers', async (t) => {
+    for (const [size, safeQuorum] of [
+      [2, 2],
+      [3, 3],
+      [4, 3],
+      [5, 4],
+    ] as const) {
+      const signers = parseReportedSigners(SIGNERS.slice(0, size))
+      const unsafe = await startNode(t, { minimumSigners: safeQuorum - 1 })
+      await assert.rejects(choose([unsafe], { signers }), /--threshold is required/)
+      assert.equal((await choose([unsafe], { signers, threshold: safeQuorum })).minimum, safeQuorum)
+      assert.equal(
+        (await choose([await startNode(t, { minimumSigners: safeQuorum })], { signers })).minimum,
+        safeQuorum,
+      )
+    }
+    await assert.rejects(choose([await startNode(t, { minimumSigners: null })]), /--threshold is required/)
+  })
+
+  it('accept an unsafe quorum from the user, and ignore former signers', async (t) => {
+    const node = await startNode(t, { minimumSigners: 3 })
+    const five = parseReportedSigners(SIGNERS.slice(0, 5))
+    assert.equal((await choose([node], { signers: five, threshold: 3 })).minimum, 3)
+    const signers = parseReportedSigners([...SIGNERS.slice(0, 4), `${SIGNERS[4]}@-100`])
+    assert.equal((await choose([node], { signers })).minimum, 3)
+  })
+
   it('ignore differences that do not affect the feed', async (t) => {
     const constants = { pairs: ['BTC-USD', 'ETH-USD'], source: 'kraken', quietPeriodMs: 10_000, maximumSigners: 6 }
-    // A feed needs a majority anyway, which is four signers.
-    const nodes = [await startNode(t, { minimumSigners: 4 }), await startNode(t, { ...constants, minimumSigners: 3 })]
+    const nodes = [await startNode(t), await startNode(t, constants)]
     const terms = await choose(nodes, { pair: 'ETH-USD', source: 'coinbase', submissionWindowMs: 700_000 })
-    assert.deepEqual([terms.minimum, terms.maxAgeMs, terms.source], [4, 700_000, 'coinbase'])
+    assert.deepEqual([terms.minimum, terms.maxAgeMs, terms.source], [5, 700_000, 'coinbase'])
   })
 
   it('come with a warning for each node that reports no settings', async (t) => {

@@ -20,6 +20,10 @@ function staticNetwork(quorum: number, size: number, onlineCount?: number): Memb
   return { ...testNetwork(quorum, size, onlineCount), state: 'configured', version: undefined }
 }
 
+function mentionsAdoption(membership: Membership, change: NetworkChange): boolean {
+  return getApprovalWarnings(membership, change).some((warning) => warning.includes('--adopt'))
+}
+
 describe("a static network's first change", () => {
   const four = staticNetwork(3, 4)
   const addition = addMembers(four, ['kyoto']).change
@@ -39,15 +43,21 @@ describe("a static network's first change", () => {
     assert.equal(findSettingsToAdopt({ ...four, pending }, addition), undefined)
   })
 
-  it('warns if a signer has proposed its own removal, after which its key could forge the earlier prices', () => {
+  it('warns that joining that operator skips the adoption, unless nodes have begun to sign the change', () => {
+    const proposal = testPendingChange({ id: getChangeId(addition), change: addition })
+    assert.equal(mentionsAdoption({ ...four, pending: [proposal] }, addition), true)
+    assert.equal(mentionsAdoption(four, addition), false)
+    assert.equal(mentionsAdoption({ ...four, pending: [{ ...proposal, comesFirst: true }] }, addition), false)
+  })
+
+  it('adopts them although a signer has proposed its own removal, after which its key could forge the earlier prices', () => {
     const two = staticNetwork(2, 2)
     const removal = removeMembers(two, [second]).change
     const proposal = testPendingChange({ id: getChangeId(removal), change: removal })
-    const mentionsAdoption = (membership: Membership): boolean =>
-      getApprovalWarnings(membership, removal).some((warning) => warning.includes('--adopt'))
-    assert.equal(mentionsAdoption({ ...two, pending: [proposal] }), true)
-    assert.equal(mentionsAdoption(two), false)
-    assert.equal(mentionsAdoption({ ...two, pending: [{ ...proposal, comesFirst: true }] }), false)
+    assert.equal(findSettingsToAdopt({ ...two, pending: [proposal] }, removal), two.current)
+    assert.equal(mentionsAdoption({ ...two, pending: [proposal] }, removal), false)
+    // Nodes that have begun to sign a change can't complete another one.
+    assert.equal(findSettingsToAdopt({ ...two, pending: [{ ...proposal, comesFirst: true }] }, removal), undefined)
   })
 
   it('removes a stolen key immediately, unless that lowers the quorum to 1', () => {
