@@ -80,12 +80,15 @@ const getRulesBefore = /* @__PURE__ */ memoize((first: NetworkVersion): PriceRul
 })
 
 /**
- * Drops the quorum from the rules of the rounds that no version covers. This is only for signed days, which still need more than two
- * thirds of the signers.
+ * Drops the quorum from the rules of the rounds that no version covers. This is only for records that other nodes have completed, which
+ * may have had any GP_MINIMUMSIGNERCOUNT. A record still needs more than two thirds of the signers, which rules out a second one.
  */
-export function ignoreUnsignedQuorum(getRules: RulesByRound, versions: VersionChain = []): RulesByRound {
+export function ignoreUnsignedQuorum<Rules extends Pick<PriceRules, 'minimumSigners'>>(
+  getRules: (round: Round) => Rules,
+  getVersions: () => VersionChain,
+): (round: Round) => Rules {
   return (round) =>
-    findVersionAt(versions, round) === undefined ? { ...getRules(round), minimumSigners: 1 } : getRules(round)
+    findVersionAt(getVersions(), round) === undefined ? { ...getRules(round), minimumSigners: 1 } : getRules(round)
 }
 
 /** Returns the version that applies in a round, or undefined if the round is before the first version. */

@@ -7,6 +7,7 @@ import type { VersionChain } from '../members/version-chain.ts'
 import type { PriceRulesLookup, RulesByRound } from '../price-rules.ts'
 import { ANYONE, type SignerEntry, createSignerSet } from '../signer-set.ts'
 import { createRulesByRound } from './round-rules.ts'
+import { getLowestLikelyStaticQuorum } from './unknown-quorum.ts'
 
 /** Whom the user trusts. This is plain data, so that it can be sent to a worker thread. */
 export type TrustSettings = TrustedSigners | TrustedVersions
@@ -17,6 +18,8 @@ export interface TrustedSigners {
   readonly signers: readonly SignerEntry[] | 'anyone'
   /** The quorum. */
   readonly minimumSigners: number
+  /** Set if this is a statically configured network's quorum today, and not one that the user has chosen. It may have been lower. */
+  readonly isTodaysQuorum?: boolean
   /** By default, any network is accepted. */
   readonly network?: string | undefined
   /** The length of a round. By default, any length in whole seconds is accepted that puts a price's time in its round. */
@@ -62,9 +65,10 @@ export function createTrust(settings: TrustSettings): Trust {
   return { network, versions, at, getRules }
 }
 
-function createFixedRules({ signers, minimumSigners, intervalMs }: TrustedSigners): RulesByRound {
+function createFixedRules({ signers, minimumSigners, isTodaysQuorum, intervalMs }: TrustedSigners): RulesByRound {
   const rules = { signers: signers === 'anyone' ? ANYONE : createSignerSet(signers), minimumSigners, intervalMs }
-  return () => rules
+  if (isTodaysQuorum !== true) return () => rules
+  return (round) => ({ ...rules, lowestLikelyQuorum: getLowestLikelyStaticQuorum(rules.signers, round) })
 }
 
 /**

@@ -45,6 +45,6 @@ function usePin(request: PinnedVersions): Result<ConfirmedNetwork> {
 
 function verifyWithTrustedRules({ row, constants, isPinned }: RowRequest): RowResult {
   if (isPinned && getPinnedRules !== undefined) return verifyRow(row, getPinnedRules)
-  const reportedRules = constants === null ? ANY_SIGNER_RULES : toReportedRules(constants)
-  return verifyRow(row, () => reportedRules)
+  const getReportedRules = constants === null ? () => ANY_SIGNER_RULES : toReportedRules(constants)
+  return verifyRow(row, getReportedRules)
 }

@@ -3,21 +3,27 @@
  * version. These functions recognize and explain the findings that may be due to that assumption.
  */
 import type { SignedRecords } from '../../../db/verify/signed-records.ts'
-import { type InvalidRow, hasOnlyTooFewSigners } from '../../../db/verify/validate-row.ts'
+import type { InvalidRow } from '../../../db/verify/validate-row.ts'
 import type { RawRow } from '../../../db/write/raw-row.ts'
 import { formatUtcTime } from '../../../lib/text.ts'
 import { ANCESTOR_DELAY_DAYS, getFirstRoundOfDay } from '../../../protocol/days/day-record.ts'
-import type { TrustSettings, TrustedVersions } from '../../../protocol/trust/trust.ts'
+import type { Round } from '../../../protocol/statement.ts'
+import { type TrustSettings, type TrustedVersions, createTrust } from '../../../protocol/trust/trust.ts'
+import { classifyRejection } from '../../../protocol/trust/unknown-quorum.ts'
 
-/** Returns whether a row from before the first version is invalid only because it has too few signatures. */
+/** Returns whether any lower quorum before the first version would explain an invalid row. The repair script then deletes nothing. */
 export function hasEarlierRowBelowQuorum(
   invalidRows: readonly InvalidRow[],
   page: readonly RawRow[],
   trusted: TrustSettings,
 ): boolean {
-  const firstRound = getFirstSignedRound(trusted)
-  const places = new Set(invalidRows.filter(hasOnlyTooFewSigners).map(({ row }) => row.place))
-  return page.some(({ place, round }) => places.has(place) && Number(round) < firstRound)
+  const trust = createTrust(trusted)
+  const problemsByPlace = new Map(invalidRows.map(({ row, faults }) => [row.place, faults]))
+  return page.some(({ place, round, signerCount }) => {
+    const problems = problemsByPlace.get(place)
+    if (problems === undefined) return false
+    return classifyRejection(problems, Number(signerCount), trust.at(Number(round) as Round)) !== 'invalid'
+  })
 }
 
 /** Returns whether the record of a day was rejected, and was due before the first version. */

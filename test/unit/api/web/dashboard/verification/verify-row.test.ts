@@ -71,11 +71,13 @@ describe('row verification in the browser', () => {
   })
 
   it("counts the signatures of a row below today's quorum, and rejects it only if the members have signed that quorum", () => {
-    const kept = validRow.proof.signatures.filter(({ signer }) => signer === validRow.proposer)
-    assert.deepEqual(verify(withSignatures(kept), settings), { signers: [validRow.proposer], unmetQuorum: 3 })
+    const coSigner = validRow.signers.find((signer) => signer !== validRow.proposer)
+    const kept = validRow.proof.signatures.filter(({ signer }) => signer === validRow.proposer || signer === coSigner)
+    const signers = kept.map(({ signer }) => signer)
+    assert.deepEqual(verify(withSignatures(kept), settings), { signers, unmetQuorum: 3 })
     assertInvalid(
       verifyRow(withSignatures(kept), () => ({ signers: ANYONE, minimumSigners: 3 })),
-      /^It is signed by 1 trusted signer, but needs 3\.$/,
+      /^It is signed by 2 trusted signers, but needs 3\.$/,
     )
   })
 
@@ -198,7 +200,7 @@ describe('a row of a signed day', () => {
 })
 
 function verify(row: RowToVerify, reported: ReportedSettings): RowResult {
-  return verifyRow(row, () => toReportedRules(reported))
+  return verifyRow(row, toReportedRules(reported))
 }
 
 function verifyWithRounds(range: string): RowResult {
