@@ -264,4 +264,10 @@ describe('the cells of a workbook', () => {
     const second = '<row r="2"><c r="A2"><f t="shared" si="0"/></c></row>'
     assert.deepEqual(await readRows(createParts(createSheetXml(first + second))), [[2], ['=']])
   })
+
+  it('are recognized as hidden in a row without an address', async () => {
+    const rows = createTextRow('a') + createTextRow('b').replace('<row>', '<row hidden="1">')
+    const [grid] = (await open(await packParts(createParts(createSheetXml(rows))))).grids
+    assert.deepEqual([grid?.findRemovalReason?.(0, 0), grid?.findRemovalReason?.(1, 0)], [undefined, 'hidden'])
+  })
 })
