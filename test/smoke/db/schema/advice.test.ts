@@ -14,33 +14,32 @@ async function createDatabase(t: TestContext): Promise<TestDatabase> {
 }
 
 describe('daily prices', () => {
-  it('warn once per call how an offset or an abbreviation was read', async (t) => {
+  it('refuse an offset or an abbreviation, and say how Postgres would read it', async (t) => {
     const database = await createDatabase(t)
-    const client = new Client(database.url)
-    await client.connect()
-    database.defer(() => client.end())
-    const readings: unknown[] = []
-    client.on('notice', ({ message = '' }) => readings.push(/\d\d:\d\d (?:behind|ahead)/.exec(message)?.[0]))
-
-    const expectedByZone = {
-      'UTC+8': ['08:00 behind'],
-      '+08:00': ['08:00 behind'],
-      'Etc/UTC+5:30': ['05:30 behind'],
-      'GMT-3': ['03:00 ahead'],
-      IST: ['02:00 ahead'],
-      cet: ['01:00 ahead'],
-      MET: ['01:00 ahead'],
-      EET: ['02:00 ahead'],
-      WET: ['00:00 ahead'],
-      UTC: [],
-      'Europe/Brussels': [],
-      'America/Port-au-Prince': [],
-      'Etc/GMT-8': [],
+    const readingsByZone = {
+      'UTC+8': /08:00 behind/,
+      '+08:00': /08:00 behind/,
+      'Etc/UTC+5:30': /05:30 behind/,
+      'GMT-3': /03:00 ahead/,
+      IST: /02:00 ahead/,
+      cet: /01:00 ahead/,
+      WET: /00:00 ahead/,
     }
-    for (const [zone, expected] of Object.entries(expectedByZone)) {
-      for (const call of ['daily_prices($1)', "daily_prices($1, '00:00', '24:00')"]) {
-        const { rowCount } = await client.query(`SELECT * FROM ${call} WHERE rounds > 0`, [zone])
-        assert.deepEqual([rowCount, readings.splice(0)], [2, expected], `${call} with ${zone}`)
+    for (const call of ['daily_prices($1)', "daily_prices($1, '00:00', '24:00')"]) {
+      const read = (zone: string) => database.query(`SELECT * FROM ${call} WHERE rounds > 0`, [zone])
+      for (const [zone, message] of Object.entries(readingsByZone)) {
+        await assert.rejects(read(zone), { code: '22023', message }, `${call} with ${zone}`)
+      }
+      for (const zone of [
+        'UTC',
+        '+00:00',
+        'GMT+0',
+        'Europe/Brussels',
+        'America/Port-au-Prince',
+        'Etc/GMT-8',
+        'Japan',
+      ]) {
+        assert.equal((await read(zone)).length, 2, `${call} with ${zone}`)
       }
     }
   })
