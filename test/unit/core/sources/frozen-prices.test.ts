@@ -1,9 +1,14 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { combineSources } from '../../../../src/core/sources/combined-source.ts'
+import { EXCHANGES } from '../../../../src/core/sources/exchanges.ts'
+import { FilePrices } from '../../../../src/core/sources/file/file-prices.ts'
+import { getListings } from '../../../../src/core/sources/file/file-listings.ts'
+import { resolveExchanges } from '../../../../src/core/sources/source-prices.ts'
 import { MINUTE_MS } from '../../../../src/lib/time.ts'
-import { ScriptedFeed, returnPrices } from '../../../helpers/core/sources/scripted-feed.ts'
+import { ScriptedFeed, createObservation, returnPrices } from '../../../helpers/core/sources/scripted-feed.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
+import { NO_SOURCE_CLOCK } from '../../../helpers/no-guards.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 
 /** Creates sources that always return the same price, until a test changes their feeds. */
@@ -61,5 +66,66 @@ describe('a price that stays exactly the same', () => {
       logger.at('warn').map((warning) => / for (\S+)/.exec(warning)?.[1]),
       moving,
     )
+  })
+})
+
+describe('a frozen price from Coinbase', () => {
+  const PAIRS = ['ETH-USD', 'BTC-EUR', 'ETHFI-USD']
+
+  /** Fetches the same prices for an hour. */
+  async function freeze(names: readonly string[], priceUrl?: URL) {
+    const clock = new ManualClock()
+    const exchanges = new Map(names.map((name) => [name, new ScriptedFeed(clock)]))
+    const definitions = resolveExchanges({ sources: names, priceUrl })
+    const settings = { pairs: PAIRS, maxDeviation: 10_000_000n }
+    const sources = combineSources({ logger: new RecordingLogger(), exchanges, definitions }, settings)
+    async function fetchPairs(): Promise<string[]> {
+      const { observations } = await sources.fetch(PAIRS, new AbortController().signal)
+      return observations.map(({ pair }) => pair)
+    }
+    for (let round = 0; round < 6; round++) {
+      assert.deepEqual(await fetchPairs(), PAIRS)
+      await clock.advance(10 * MINUTE_MS)
+    }
+    return { sources, exchanges, fetchPairs }
+  }
+
+  it('is refused for ETH and BTC until it moves, but not for a thin pair', async () => {
+    const { exchanges, fetchPairs } = await freeze(['coinbase'])
+    assert.deepEqual(await fetchPairs(), ['ETHFI-USD'])
+    exchanges.get('coinbase')?.next(returnPrices({ price: '3021.456' }))
+    assert.deepEqual(await fetchPairs(), PAIRS)
+  })
+
+  it('is used if it comes from a mock, as is that of another exchange', async () => {
+    assert.deepEqual(await (await freeze(['coinbase'], new URL('http://127.0.0.1:9'))).fetchPairs(), PAIRS)
+    assert.deepEqual(await (await freeze(['kraken'])).fetchPairs(), PAIRS)
+  })
+
+  it('does not pull the median away from the other exchanges', async () => {
+    const { sources, exchanges } = await freeze(['coinbase', 'kraken', 'gemini'])
+    exchanges.get('kraken')?.next(returnPrices({ price: '3030' }))
+    exchanges.get('gemini')?.next(returnPrices({ price: '3040' }))
+    const { observations } = await sources.fetch(['ETH-USD'], new AbortController().signal)
+    assert.equal(observations[0]?.price, createObservation('ETH-USD', '3035', 0).price)
+  })
+
+  it('is refused although a conversion keeps it moving', () => {
+    const exchanges = new Map([['coinbase', EXCHANGES.coinbase]])
+    const pairs = new Map([
+      ['ETH-USD', [{ source: 'coinbase', multiplyBy: 'EUR-USD' }]],
+      ['EUR-USD', [{ source: 'coinbase' }]],
+    ])
+    const listings = getListings({ exchanges, pairs }, ['ETH-USD'])
+    const components = { ...NO_SOURCE_CLOCK, clock: new ManualClock(), logger: new RecordingLogger() }
+    const prices = new FilePrices(components, listings, { maxDeviation: 10_000_000n })
+    const hasPrices = [0, 30, 60].map((minute) => {
+      const observe = (market: string) =>
+        createObservation(market, market === 'EUR-USD' ? `1.1${minute}` : '3000', minute * MINUTE_MS)
+      return (
+        'price' in prices.combine('ETH-USD', new Map(listings.map((listing) => [listing, observe(listing.market)])))
+      )
+    })
+    assert.deepEqual(hasPrices, [true, true, false])
   })
 })
