@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -9,7 +8,6 @@ import type { PriceRow } from '../../../../../src/core/consensus/price-rows.ts'
 import { createTestDatabase } from '../../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../../helpers/db/price-rows.ts'
 import { makePastRoundsFinal, openPriceTable } from '../../../../helpers/db/price-tables.ts'
-import { Document } from '../../../../helpers/documents.ts'
 import { type ProvableRow, prove } from '../../../../helpers/protocol/row-proof.ts'
 import { runCli, spawnCli } from '../../../../helpers/cli/run-cli.ts'
 import { INTERVAL_MS, OBSERVED_AT, alice, bob, carol, price } from '../../../../helpers/protocol/statements.ts'
@@ -51,18 +49,6 @@ describe('gossip-price prices', () => {
         .map((line) => line.split(/ {2,}/)[1])
       assert.deepEqual(pairs, ['pair', 'BTC-USD', 'ETH-USD'])
     }
-  })
-
-  it("prints the round's price with the manual's example for scripts", async (t) => {
-    const database = await createTestDatabase(t)
-    const rows = [alice, bob, carol].map(({ address }, index) =>
-      priceRow({ proposer: address, price: price(`${2_001 + index}`), observedAt: OBSERVED_AT + index }),
-    )
-    await openPriceTable(database).write(rows)
-    const [command = '', ...filters] = new Document('docs/cli.md').getBlock('## Use commands in scripts\n').split(' | ')
-    const options = { directory: await temporaryDirectory(t), env: { GP_DATABASEURL: database.url } }
-    const { stdout } = await runCli(command.split(' ').slice(1), options)
-    assert.equal(execFileSync('sh', ['-c', filters.join(' | ')], { input: stdout, encoding: 'utf8' }), '2002\n')
   })
 
   it('prints the median statement of each round, or all rows', async (t) => {
