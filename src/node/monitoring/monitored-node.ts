@@ -27,6 +27,8 @@ export interface MonitoredNode {
   report(): NodeReport
   /** Explains why this node can't exchange messages with enough signers for a quorum. Returns undefined if it can. */
   findReachProblem(): ReachProblem | undefined
+  /** Explains that rounds can't become final because too many signers are reached only through other nodes, if that is so. */
+  describeIndirectSigners(): string | undefined
   /** Whether enough signers for a quorum have shown themselves since startup, even without a status. True in an open network. */
   hasEarlyQuorum(): boolean
   /** Returns one sentence for each connected peer whose messages this node rejects or can't read. */

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { NodeApi } from '../../../src/cli/connect/node-api.ts'
+import { systemClock } from '../../../src/lib/clock.ts'
 import { HOUR_MS, MINUTE_MS } from '../../../src/lib/time.ts'
+import { computeFinalTimeMs } from '../../../src/protocol/finality.ts'
 import { getRoundAt } from '../../../src/protocol/statement.ts'
 import { FakeNode, startApi } from '../../helpers/api/test-api.ts'
 import { runCli } from '../../helpers/cli/run-cli.ts'
@@ -15,8 +17,10 @@ async function startNode(t: TestContext) {
   const database = await createTestDatabase(t)
   const table = openPriceTable(database, { quietPeriod: { signer: alice.address, durationMs: 30_000 } })
   const view = Object.assign(new FakeNode(), { staleAgeMs: 17 * MINUTE_MS })
-  const api = await startApi(t, { components: { view, prices: openPriceReader(database) } })
-  return { ...api, database, table }
+  let skippedMs = 0
+  const clock = { ...systemClock, now: () => ({ ...systemClock.now(), monoMs: skippedMs }) }
+  const api = await startApi(t, { components: { view, clock, prices: openPriceReader(database) } })
+  return { ...api, database, table, view, skipTime: (ms: number) => (skippedMs += ms) }
 }
 
 describe('/v1/prices/latest', () => {
@@ -73,6 +77,41 @@ describe('a download of a period', () => {
 
     await database.query('UPDATE signer_quiet_periods SET final_until = $1', [toTime(8)])
     assert.deepEqual(await download(11), [200, 0])
+  })
+
+  it('fails for two minutes after the start if the table ends before rounds that are overdue', async (t) => {
+    const { database, table, request, view, skipTime } = await startNode(t)
+    view.getDeadlineMs = (round) => computeFinalTimeMs(round, INTERVAL_MS)
+    const firstRound = getRoundAt(Date.now(), INTERVAL_MS) - 19
+    const toTime = (offset: number) => new Date((firstRound + offset) * INTERVAL_MS).toISOString()
+    await table.write([priceRow({ observedAt: Date.parse(toTime(0)) })])
+    await database.query('UPDATE signer_quiet_periods SET final_until = $1', [toTime(1)])
+    const download = async (period: string) => (await request(`/v1/rounds?format=csv&${period}`)).status
+
+    assert.equal(await download(`from=${toTime(0)}`), 503)
+    assert.equal(await download(`from=${toTime(5)}&to=${toTime(6)}`), 503)
+    assert.equal(await download(`from=${toTime(0)}&to=${toTime(1)}`), 200, 'all rounds are final')
+    assert.equal(await download(`from=${toTime(19)}`), 200, 'no round is overdue')
+    skipTime(2 * MINUTE_MS)
+    assert.equal(await download(`from=${toTime(0)}`), 200, 'the network has had an outage')
+  })
+
+  it('names an abandoned network that has a gap, and the option that reads the other one', async (t) => {
+    const { database, table } = await startNode(t)
+    const firstRound = getRoundAt(Date.now(), INTERVAL_MS) - 30
+    const toTimeMs = (offset: number) => (firstRound + offset) * INTERVAL_MS
+    const network = 'abandoned'
+    const abandoned = openPriceTable(database, { network, quietPeriod: { signer: alice.address, durationMs: 30_000 } })
+    await abandoned.write([0, 10].map((offset) => priceRow({ network, observedAt: toTimeMs(offset) })))
+    await table.write([priceRow({ observedAt: toTimeMs(0) })])
+    await database.query('UPDATE signer_quiet_periods SET final_until = $1', [new Date(toTimeMs(1))])
+
+    const options = { directory: await temporaryDirectory(t), env: { GP_DATABASEURL: database.url } }
+    const args = ['prices', '--from', new Date(toTimeMs(0)).toISOString()]
+    const { exitCode, stderr } = await runCli(args, options)
+    assert.deepEqual([exitCode, stderr.includes(network)], [1, true])
+    const [advice = ''] = /--network \S+/.exec(stderr) ?? []
+    assert.equal((await runCli([...args, ...advice.split(' ')], options)).exitCode, 0)
   })
 
   it('fails for a removed pair too while a new node copies the history, but not once it has caught up', async (t) => {
