@@ -129,6 +129,19 @@ for (const [release, { signsNoDays, hasPendingChange, files = [] }] of Object.en
       assert.equal(summary.rows.prices, rows.length)
     })
 
+    it('has a dump that can be merged, and passes its checks', async (t) => {
+      const stored = await unpack(t, release)
+      const [original, merged] = [await loadDump(t, stored), await createTestDatabase(t)]
+      await stored.run('merge', 'database.sql', '--database', merged.url, ...stored.trustFlags)
+      const readRows = 'SELECT id, price, sign_data, observed_time FROM prices ORDER BY id'
+      assert.deepEqual(await merged.query(readRows), await original.query(readRows))
+      await stored.run('verify', '--database', merged.url, ...stored.trustFlags)
+
+      const fromUrl = await createTestDatabase(t)
+      await stored.run('merge', original.url, '--database', fromUrl.url, ...stored.trustFlags)
+      assert.deepEqual(await fromUrl.query(readRows), await original.query(readRows))
+    })
+
     if (files.includes('backup')) {
       it('has a backup that restores the node', async (t) => {
         const stored = await unpack(t, release)

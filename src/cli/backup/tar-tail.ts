@@ -8,6 +8,10 @@ const ZERO_BLOCK = Buffer.alloc(BLOCK_SIZE)
 const MAGIC = 'ustar'
 const MAGIC_OFFSET = 257
 
+export function isTarHeader(block: Buffer): boolean {
+  return block.toString('latin1', MAGIC_OFFSET, MAGIC_OFFSET + MAGIC.length) === MAGIC
+}
+
 /** Describes what follows the first block of zeros. The parser stops at that block, although it may be an erased header. */
 export class TarTail {
   #partialBlock = Buffer.alloc(0)
@@ -46,7 +50,7 @@ export class TarTail {
   #addBlock(block: Buffer): void {
     const isZero = block.equals(ZERO_BLOCK)
     const breaksEndMarker = !isZero && this.#blockCount === 0
-    const isHeader = block.toString('latin1', MAGIC_OFFSET, MAGIC_OFFSET + MAGIC.length) === MAGIC
+    const isHeader = isTarHeader(block)
     const isLaterEndMarker = isZero && this.#hasDataBlock
     const startsNextTar = isHeader && !breaksEndMarker && !this.#hasDataBlock
     if (startsNextTar) this.#nextPath = block.toString('utf8', 0, block.indexOf(0))

@@ -94,7 +94,7 @@ describe('the role files, with nothing granted to PUBLIC', () => {
     const { adminUrl, getUrl } = await startWithoutPublicGrants(t)
     const { succeed } = await openShell(t)
     await succeed(BACK_UP, (await createHistory(t)).url)
-    await succeed(MANUAL.getBlock('## Merge a backup'), getUrl('writer'))
+    await succeed('gossip-price merge prices.dump --signers anyone', getUrl('writer'))
     await allowOldPrices({ url: adminUrl })
 
     const views = (await readSchema()).filter(({ type }) => type === 'VIEW').map(({ name }) => name)

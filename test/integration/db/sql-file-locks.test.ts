@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { execFile, execFileSync } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { describe, it } from 'node:test'
 import { promisify } from 'node:util'
 import { SQL_STATE } from '../../../src/db/connection/sql-state.ts'
@@ -122,13 +122,5 @@ describe('the files in sql/ behind a lock', { skip, concurrency: true }, () => {
     await rowLock.commit()
     await runScript(database, script)
     assert.deepEqual(await readFirstDay(), [])
-  })
-
-  it('the script from restore-backup.awk gives up', async (t) => {
-    const database = await createTestDatabase(t)
-    await openTransaction(database, 'LOCK TABLE day_stamps IN SHARE MODE')
-    const input = '-- Data for Name: prices; Type: TABLE DATA; Schema: public;\n-- PostgreSQL database dump complete\n'
-    const script = execFileSync('awk', [readRepositoryFile('sql/restore-backup.awk')], { input, encoding: 'utf8' })
-    await assert.rejects(runScript(database, script), GAVE_UP)
   })
 })

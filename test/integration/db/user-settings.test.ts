@@ -147,7 +147,7 @@ describe('standard_conforming_strings = off', () => {
 
         const { succeed } = await openShell(t)
         await succeed('pg_dump --inserts --file=prices.dump "$GP_DATABASEURL"', original.url)
-        await succeed('awk -f sql/restore-backup.awk prices.dump | gossip-price psql -X', restored.url)
+        await succeed('gossip-price merge prices.dump --unchecked', restored.url)
         assert.deepEqual(await restored.query('TABLE day_stamps'), await original.query('TABLE day_stamps'))
       },
     )

@@ -19,13 +19,14 @@ import type { DayNumber } from '../../../src/protocol/days/day-record.ts'
 
 const MANUAL = new Document('docs/database-backups.md')
 const KUBERNETES = new Document('docs/kubernetes.md')
-const DETAILS = new Document('docs/backup-details.md')
 const REPAIRS = new Document('docs/repairs.md')
 const SIGNERS = [alice, bob, carol].map(({ address }) => address).join()
 
 const BACK_UP = MANUAL.getBlock('## Back up the database')
-const MERGE_CUSTOM = MANUAL.getBlock('## Merge a backup')
-const MERGE_PLAIN = MERGE_CUSTOM.replace('pg_restore --file=-', 'cat')
+const MERGE_DUMP = MANUAL.getBlock('## Merge a backup').trim().replace('node.tar', 'prices.dump')
+const MERGE = `${MERGE_DUMP} --signers ${SIGNERS}`
+/** For dumps with a timestamp that only stands in for a real one. */
+const MERGE_UNCHECKED = `${MERGE_DUMP} --unchecked`
 const BACK_UP_AS_1_3 = `pg_dump "$GP_DATABASEURL" --format=custom --file=prices.dump \
   --table='public.(networks|network_versions|prices|equivocations|signed_days|day_stamps)'`
 
@@ -63,7 +64,7 @@ describe('making a backup with the commands from the manual', { skip, timeout: 4
 
     const writer = await restored.createRole()
     await restored.query(readRepositoryFile('sql/prices-writer.sql').replaceAll('prices_writer', writer.role))
-    await succeed(MERGE_CUSTOM, writer.url)
+    await succeed(MERGE, writer.url)
     assert.deepEqual(await readTables(restored), await readTables(original))
   })
 })
@@ -79,7 +80,7 @@ describe('merging a backup with the commands from the manual', { skip, timeout: 
       CREATE FUNCTION record_level() RETURNS trigger LANGUAGE plpgsql
         AS 'BEGIN INSERT INTO public.levels DEFAULT VALUES; RETURN NULL; END';
       CREATE TRIGGER record_level AFTER INSERT ON signed_days FOR EACH STATEMENT EXECUTE FUNCTION record_level()`)
-    await succeed(MERGE_CUSTOM, restored.url)
+    await succeed(MERGE, restored.url)
     assert.deepEqual(await restored.query('SELECT DISTINCT level FROM levels'), [{ level: 'read committed' }])
   })
 
@@ -91,17 +92,17 @@ describe('merging a backup with the commands from the manual', { skip, timeout: 
 
     await openPriceTable(used, { quietPeriod }).write([])
     await succeed(BACK_UP, original.url)
-    await succeed(MERGE_CUSTOM, used.url)
+    await succeed(MERGE, used.url)
     assert.deepEqual(await used.query(readCursor), await used.query('SELECT max(end_round) AS round FROM signed_days'))
 
     const withoutReports = await createTestDatabase(t)
-    await succeed(MERGE_CUSTOM, withoutReports.url)
+    await succeed(MERGE, withoutReports.url)
     assert.deepEqual(await withoutReports.query(readCursor), await used.query(readCursor))
 
     await openPriceTable(original, { quietPeriod }).write([])
     await original.query('UPDATE signer_quiet_periods SET final_until = to_timestamp(6000)')
     await succeed(BACK_UP, original.url)
-    await succeed(MERGE_CUSTOM, unused.url)
+    await succeed(MERGE, unused.url)
     assert.deepEqual(await unused.query(readCursor), [{ round: '10' }])
   })
 
@@ -132,7 +133,7 @@ describe('merging a backup with the commands from the manual', { skip, timeout: 
     await run('pg_restore -d "$GP_DATABASEURL" prices.dump', database.url)
 
     for (const attempt of ['first', 'repeated']) {
-      await succeed(MERGE_CUSTOM, database.url)
+      await succeed(MERGE_UNCHECKED, database.url)
       assert.deepEqual(await readTables(database), original, attempt)
     }
     const otherErrors = node.logger.at('error').filter((line) => !line.startsWith('FALSE ROW in table equivocations'))
@@ -143,6 +144,7 @@ describe('merging a backup with the commands from the manual', { skip, timeout: 
     '--clean --create',
     '--column-inserts --rows-per-insert=10',
     '--inserts --quote-all-identifiers',
+    '--inserts --data-only --on-conflict-do-nothing --encoding=LATIN1',
   ]) {
     it(`takes only our rows from a plain dump that was made with ${options}, and runs none of its commands`, async (t) => {
       const { dump, succeed } = await openShell(t)
@@ -160,52 +162,62 @@ describe('merging a backup with the commands from the manual', { skip, timeout: 
       await succeed(`pg_dump ${options} --file=prices.dump "$GP_DATABASEURL"`, original.url)
       const unsupported =
         'SET newer_setting = 0;\nCREATE EXTENSION provider;\nGRANT ALL ON public.prices TO former_role;\n'
-      await writeFile(dump, unsupported + (await readFile(dump, 'utf8')))
+      await writeFile(dump, Buffer.concat([Buffer.from(unsupported), await readFile(dump)]))
 
       // With --clean --create, loading the dump would drop the original database, and with it this newer row.
       await original.query(`INSERT INTO networks VALUES ('newer', 1)`)
       await restored.query(`INSERT INTO networks VALUES ('newer', 1)`)
       const expected = await readTables(original)
-      await succeed(MERGE_PLAIN, restored.url)
+      await succeed(MERGE_UNCHECKED, restored.url)
       assert.deepEqual([await readTables(restored), await readTables(original)], [expected, expected])
     })
   }
 
-  it('fails and restores nothing if the dump is cut off, missing, in the other format or of another database', async (t) => {
+  it("reads pg_dump's formats tar and directory, and a dump that was saved on Windows", async (t) => {
+    const { succeed } = await openShell(t)
+    const original = await createHistory(t)
+    for (const options of [
+      '--format=tar --file=prices.dump',
+      '--format=directory --file=prices.dump',
+      String.raw`| sed 's/$/\r/' > prices.dump`,
+    ]) {
+      const restored = await createTestDatabase(t)
+      await succeed(`rm -rf prices.dump && pg_dump "$GP_DATABASEURL" ${options}`, original.url)
+      await succeed(MERGE, restored.url)
+      assert.deepEqual(await readTables(restored), await readTables(original), options)
+    }
+  })
+
+  it('fails and restores nothing if the dump is cut off, missing or of another database', async (t) => {
     const { run, succeed } = await openShell(t)
     const [original, restored] = [await createHistory(t), await createTestDatabase(t)]
     const empty = await readTables(restored)
     await succeed('pg_dump --file=plain "$GP_DATABASEURL" && pg_dump -Fc --file=custom "$GP_DATABASEURL"', original.url)
 
     for (const commands of [
-      `head -c -50000 plain > prices.dump; ${MERGE_PLAIN}`,
-      `sed '/^COPY public.signed_days/,$d' plain > prices.dump; ${MERGE_PLAIN}`,
-      `head -c -5000 custom > prices.dump; ${MERGE_CUSTOM}`,
-      `cp custom prices.dump; ${MERGE_PLAIN}`,
-      `rm prices.dump; ${MERGE_CUSTOM}`,
-      `rm -f prices.dump; ${MERGE_PLAIN}`,
-      `pg_dump --table=networks --file=prices.dump "$GP_DATABASEURL"; ${MERGE_PLAIN}`,
+      `head -c -50000 plain > prices.dump; ${MERGE}`,
+      `sed '/^COPY public.signed_days/,$d' plain > prices.dump; ${MERGE}`,
+      `head -c -5000 custom > prices.dump; ${MERGE}`,
+      `gzip < plain | head -c -100 > prices.dump; ${MERGE}`,
+      `: > prices.dump; ${MERGE}`,
+      `rm prices.dump; ${MERGE}`,
+      `pg_dump --schema-only --file=prices.dump "$GP_DATABASEURL"; ${MERGE}`,
+      `pg_dump --table=networks --file=prices.dump "$GP_DATABASEURL"; ${MERGE}`,
     ]) {
       const { exitCode } = await run(commands, restored.url)
-      assert.deepEqual([exitCode, await readTables(restored)], [3, empty], commands)
+      assert.deepEqual([exitCode, await readTables(restored)], [1, empty], commands)
     }
   })
 
-  it('fails if the script is not found', async (t) => {
-    const { run, succeed } = await openShell(t)
-    const { url } = await createTestDatabase(t)
-    await succeed(`rm sql; ${BACK_UP}`, url)
-    for (const commands of [MERGE_CUSTOM, MERGE_PLAIN]) assert.equal((await run(commands, url)).exitCode, 1, commands)
-  })
-
-  it('fails and restores nothing if a network has another round length', async (t) => {
+  it('leaves out a network that has another round length, even unchecked, and adds the others', async (t) => {
     const { run, succeed } = await openShell(t)
     const [original, live] = [await createHistory(t), await createTestDatabase(t)]
     await live.query(`INSERT INTO networks VALUES ('test-network', 7)`)
-    const before = await readTables(live)
     await succeed(BACK_UP, original.url)
-    assert.equal((await run(MERGE_CUSTOM, live.url)).exitCode, 3)
-    assert.deepEqual(await readTables(live), before)
+    assert.equal((await run(MERGE_UNCHECKED, live.url)).exitCode, 1)
+    assert.deepEqual(await live.query('SELECT network FROM prices UNION SELECT network FROM signed_days'), [
+      { network: 'other' },
+    ])
   })
 
   it('accepts the output of pg_dumpall only if it is complete, and one database with our tables is selected', async (t) => {
@@ -221,10 +233,13 @@ describe('merging a backup with the commands from the manual', { skip, timeout: 
       `sed '/^COPY public.signed_days/,$d' one.sql > prices.dump`,
       `sed '/^-- Database "staging"/,$d' all.sql > prices.dump`,
     ]) {
-      const { exitCode } = await run(`${commands}; ${MERGE_PLAIN}`, live.url)
-      assert.deepEqual([exitCode, await live.query('SELECT network FROM networks')], [3, []], commands)
+      const { exitCode } = await run(`${commands}; ${MERGE}`, live.url)
+      assert.deepEqual([exitCode, await live.query('SELECT network FROM networks')], [1, []], commands)
     }
-    for (const commands of [DETAILS.getBlock('To select the database'), `cp one.sql prices.dump; ${MERGE_PLAIN}`]) {
+    for (const commands of [
+      `cp all.sql prices.dump; ${MERGE} --source-database prices`,
+      `cp one.sql prices.dump; ${MERGE}`,
+    ]) {
       await succeed(commands, live.url)
       assert.deepEqual(await live.query('SELECT network FROM networks'), [{ network: 'production' }])
     }
@@ -242,7 +257,7 @@ describe('merging a backup with the commands from the manual', { skip, timeout: 
     async function assertMergedWithColumns(): Promise<void> {
       const live = await createTestDatabase(t)
       await live.query(addColumns)
-      await succeed(MERGE_PLAIN, live.url)
+      await succeed(MERGE, live.url)
       assert.deepEqual(await live.query(readColumns), await original.query(readColumns))
     }
 
@@ -251,13 +266,13 @@ describe('merging a backup with the commands from the manual', { skip, timeout: 
     await assertMergedWithColumns()
 
     await original.query(`SET session_replication_role = replica; UPDATE prices SET "My, ""note""" = round`)
-    for (const options of ['', '--column-inserts']) {
+    for (const options of ['', '--column-inserts', '--inserts']) {
       await succeed(`pg_dump ${options} "$GP_DATABASEURL" > prices.dump`, original.url)
       await assertMergedWithColumns()
 
       const plain = await createTestDatabase(t)
-      const { exitCode, stderr } = await run(MERGE_PLAIN, plain.url)
-      assert.match(stderr, /WARNING: .*note/)
+      const { exitCode, stderr } = await run(MERGE, plain.url)
+      assert.match(stderr, /warning: .*note/)
       assert.equal(exitCode, 0, stderr)
       assert.deepEqual(await readTables(plain), expected)
     }
@@ -272,14 +287,14 @@ describe('merging a backup with the commands from the manual', { skip, timeout: 
       const [original, incomplete] = [await createHistory(t), await createTestDatabase(t, { migrated: false })]
       await succeed(backUp, original.url)
       await run(`pg_restore ${restoreOptions} --dbname="$GP_DATABASEURL" prices.dump`, incomplete.url)
-      for (const commands of ['gossip-price migrate', MERGE_CUSTOM]) {
+      for (const commands of ['gossip-price migrate', MERGE]) {
         const { exitCode, stderr } = await run(commands, incomplete.url)
         const [, heading] = /"([^"]+)" in docs\/repairs\.md/.exec(stderr) ?? []
         assert.ok(exitCode !== 0 && REPAIRS.text.includes(`## ${heading}\n`), stderr)
       }
 
       const empty = await createTestDatabase(t, { migrated: false })
-      await succeed(`gossip-price migrate && ${MERGE_CUSTOM}`, empty.url)
+      await succeed(MERGE, empty.url)
       assert.deepEqual(await readTables(empty), await readTables(original))
     })
   }
@@ -291,7 +306,7 @@ describe('merging a backup with the commands from the manual', { skip, timeout: 
     restored.defer(() => restored.endOthers())
     assert.equal((await run(BACK_UP, pooledUrl)).exitCode, 1)
     await succeed(BACK_UP, original.url)
-    await succeed(MERGE_CUSTOM, pooledUrl)
+    await succeed(MERGE, pooledUrl)
     assert.deepEqual(await readTables(restored), await readTables(original))
 
     const changedSettings = "SELECT name FROM pg_settings WHERE source = 'session' AND name <> 'application_name'"
@@ -335,7 +350,7 @@ it('a backup can be merged after an ORM has emptied the unsigned times', { skip 
       UPDATE ${table} SET created_time = NULL, lastsigned_time = CASE WHEN id < '0x8' THEN lastsigned_time END`)
   }
   await succeed(BACK_UP, original.url)
-  await succeed(MERGE_CUSTOM, restored.url)
+  await succeed(MERGE, restored.url)
   const readIds = 'SELECT id FROM prices UNION ALL SELECT id FROM equivocations ORDER BY id'
   assert.deepEqual(await restored.query(readIds), await original.query(readIds))
 })

@@ -28,7 +28,8 @@ const RECIPES = {
 /** These run a container's command on this machine, against a real server, and ignore all other subcommands. */
 const CONTAINER_TOOLS = {
   docker: '[ "$2" = exec ] || exit 0; shift 4; exec "$@"',
-  kubectl: '[ "$1" = exec ] || exit 0; if [ "$2" = -i ]; then shift; else exec < /dev/null; fi; shift 3; exec "$@"',
+  kubectl:
+    '[ "$1" = exec ] || exit 0; if [ "$2" = -i ]; then shift; else exec < /dev/null; fi; [ "$3" != -c ] || shift 2; shift 3; exec "$@"',
 }
 
 async function listDatabases(url: string): Promise<string[]> {
@@ -113,8 +114,10 @@ describe('sql/restore-database.sh', { skip, timeout: 480_000 }, () => {
       assert.deepEqual(await listDatabases(url), ['prices', 'replaced_1', 'replaced_2', 'restored'])
       assert.equal((await query(replaceDatabaseName(url, 'replaced_2'), 'SELECT FROM networks')).length, 2)
 
-      assert.notEqual((await shell.run(merge, url)).exitCode, 0)
-      await shell.succeed(`replaced=replaced_2\n${merge}`, url)
+      // No node is running here that could name the signers.
+      const mergeAsNode = `${merge.trim()} --signers anyone`
+      assert.notEqual((await shell.run(mergeAsNode, url)).exitCode, 0)
+      await shell.succeed(`replaced=replaced_2\n${mergeAsNode}`, url)
       assert.equal((await query(url, 'SELECT FROM networks')).length, 2)
     })
   }

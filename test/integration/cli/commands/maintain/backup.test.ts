@@ -59,7 +59,7 @@ describe('gossip-price backup', { timeout: TIMEOUT_MS }, () => {
     assert.ok((await readFile(join(directory, 'node.tar'))).includes('./signing-key.json'))
   })
 
-  it('writes the keys of a node with its own Postgres, and fails without --without-database', async (t) => {
+  it('writes the keys of a stopped node whose Postgres is unknown, and fails without --without-database', async (t) => {
     const env = { GP_DATADIR: await createFiles(t, { ...NODE_FILES, 'external-database': '' }) }
     const directory = await temporaryDirectory(t)
     assert.equal((await runProcess(['backup', 'node.tar'], { directory, env })).exitCode, 1)

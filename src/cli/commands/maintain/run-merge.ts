@@ -1,0 +1,96 @@
+// What `merge` and `restore --database` share.
+
+import { DatabaseError } from 'pg'
+import { connectDatabase } from '../../../db/connection/connection.ts'
+import { toUnavailableError } from '../../../db/connection/database-errors.ts'
+import type { LeftOutGroup } from '../../../db/merge/left-out.ts'
+import { type MergeOptions, type MergeProgress, type MergeResult, mergeRows } from '../../../db/merge/merge-rows.ts'
+import type { HistoryTable, RowBatch } from '../../../db/merge/row-batch.ts'
+import { requireFullPackage } from '../../../db/schema/installation.ts'
+import { migrate } from '../../../db/schema/migrations.ts'
+import type { Logger } from '../../../lib/logger.ts'
+import { formatCount, formatList } from '../../../lib/text.ts'
+import { CommandError } from '../../errors.ts'
+import { createProgressBar } from '../../output/progress-bar.ts'
+
+const BYTES_PER_MB = 1_000_000
+
+const ROW_NOUNS: Readonly<Record<HistoryTable, string>> = {
+  networks: 'network',
+  network_versions: 'network version',
+  prices: 'price',
+  equivocations: 'disputed price',
+  signed_days: 'signed day',
+  day_stamps: 'timestamp',
+  signer_quiet_periods: 'finality report',
+}
+
+interface MergeProgressBar extends Disposable {
+  readonly update: (progress: MergeProgress) => void
+  readonly updateBytes: (byteCount: number, totalBytes: number | undefined) => void
+}
+
+/** Creates the tables if necessary, and adds the missing rows. */
+export async function runMerge(
+  logger: Logger,
+  url: string,
+  source: AsyncIterable<RowBatch>,
+  options: MergeOptions,
+): Promise<MergeResult> {
+  requireFullPackage()
+  await migrate({ logger }, { url })
+  await using client = await connectDatabase({ logger }, url)
+  return await mergeRows(client, source, options).catch((error: unknown) => {
+    throw error instanceof DatabaseError ? toUnavailableError(error, url) : error
+  })
+}
+
+/** Without a terminal, as with `docker exec -i`, this prints a line every ten seconds. */
+export function showMergeProgress(): MergeProgressBar {
+  const bar = createProgressBar(process.stderr, { logIfNotTerminal: true })
+  let isReadingFile = false
+  return {
+    update({ step, rowCount, totalCount }) {
+      if (step === 'reading' && isReadingFile) return
+      // The estimate of the remaining time would include the earlier steps, so there is no fraction.
+      const total = totalCount === undefined ? 'rows' : `of ${formatCount(totalCount, 'new row')}`
+      bar.update(undefined, () => `${step}: ${rowCount.toLocaleString('en')} ${total}`)
+    },
+    updateBytes(byteCount, totalBytes) {
+      isReadingFile = totalBytes !== undefined && byteCount < totalBytes
+      const total = totalBytes === undefined ? '' : ` of ${Math.round(totalBytes / BYTES_PER_MB)}`
+      bar.update(undefined, () => `reading: ${Math.round(byteCount / BYTES_PER_MB)}${total} MB`)
+    },
+    [Symbol.dispose]: () => bar.clear(),
+  }
+}
+
+/** The lines may contain text from the source, so they have to be escaped. */
+export function describeMerge({ added, leftOut, unconfirmedNetworks }: MergeResult): readonly string[] {
+  const counts = [formatCount(added.prices, 'price'), formatCount(added.signedDays, 'signed day')]
+  if (added.timestamps > 0) counts.push(formatCount(added.timestamps, 'timestamp'))
+  if (added.versions > 0) counts.push(formatCount(added.versions, 'network version'))
+
+  const lines = [`Added ${formatList(counts)}.`]
+  if (unconfirmedNetworks.length > 0) {
+    lines.push(
+      `The rows of ${formatList(unconfirmedNetworks)} were checked only against their own signatures, which anybody could ` +
+        'have made. To check their signers, run gossip-price verify with --network, and --signers or --pin.',
+    )
+  }
+  return [...lines, ...leftOut.map(describeGroup)]
+}
+
+function describeGroup({ table, count, name, reason }: LeftOutGroup): string {
+  return `Left out ${formatCount(count, ROW_NOUNS[table])}, ${count === 1 ? 'namely' : 'such as'} ${name}: ${reason}.`
+}
+
+/** @throws {CommandError} if the merge is incomplete */
+export function requireNothingLeftOut({ leftOut }: MergeResult): void {
+  if (leftOut.length === 0) return
+  const count = leftOut.reduce((sum, group) => sum + group.count, 0)
+  const advice = leftOut.some(({ kind }) => kind === 'invalid')
+    ? 'Check that these are the right source and the right signers. Only if you trust the invalid rows, add them with --unchecked'
+    : 'Another backup may have intact copies'
+  throw new CommandError(`left out ${formatCount(count, 'row')}, and added all others. Keep the source. ${advice}`)
+}
