@@ -9,7 +9,9 @@ import {
   replaceMember,
 } from '../../../../../src/cli/commands/manage/propose-change.ts'
 import {
+  NAME_PLACEHOLDER,
   describeChange,
+  formatAddCommand,
   formatMember,
   getChangeWarnings,
 } from '../../../../../src/agreements/members/network-descriptions.ts'
@@ -24,6 +26,23 @@ const membership = testMembership()
 const { current = assert.fail() } = membership
 
 describe('a membership change', () => {
+  it('refuses the placeholder in a suggested command, but leaves a member that already has it as its name', () => {
+    for (const name of ['', NAME_PLACEHOLDER]) {
+      const requests = membership.requests.map((request) => ({ ...request, name }))
+      const args = formatAddCommand(current, requests).split(' ').slice(3)
+      assert.equal(args[1], NAME_PLACEHOLDER)
+      assert.throws(() => addMembers({ ...membership, requests }, args), /placeholder/)
+    }
+    assert.throws(() => renameMembers(membership, [oslo, NAME_PLACEHOLDER]), /placeholder/)
+
+    const members = current.members.map((member) =>
+      member.signer === oslo ? { ...member, name: NAME_PLACEHOLDER } : member,
+    )
+    const named = { ...membership, current: { ...current, members } }
+    assert.equal(addMembers(named, ['kyoto']).change.members.length, members.length + 1)
+    assert.doesNotThrow(() => renameMembers(named, [NAME_PLACEHOLDER, 'Name']))
+  })
+
   it('adds a node with a join request by address, address prefix or name, and raises an unsafe quorum', () => {
     for (const args of [['kyoto'], [kyoto], [kyoto.slice(0, 10)], [toChecksumAddress(kyoto), 'kyoto']]) {
       const { change, notes } = addMembers(membership, args)
