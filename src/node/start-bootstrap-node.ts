@@ -16,14 +16,24 @@ export async function startBootstrapNode(initialContext: NodeContext): Promise<R
   const { clock, counters, gauges, logger, config, settings, versions, verifier, agreementDriver, shutdown } = context
   const network = await joinPeers(context, (options) => openLibp2pNetwork(context, options), { isBootstrap: true })
   const { peers, directory, topics } = network
-  const { peerList, addresses } = peers
+  const { peerList, addresses, listOtherNetworks } = peers
 
   const receiver = new StatusReceiver({ clock, counters, logger, settings, verifier, directory, readClock: undefined })
   const inbox = network.createInbox('status', receiver)
   shutdown.add('status topic', () => inbox.stop())
 
   const isPrivate = config.networkKey !== undefined
-  const view = createBootstrapView({ clock, logger, settings, versions, receiver, directory, peerList, isPrivate })
+  const view = createBootstrapView({
+    clock,
+    logger,
+    settings,
+    versions,
+    receiver,
+    directory,
+    peerList,
+    isPrivate,
+    listOtherNetworks,
+  })
   shutdown.add('view', () => view.stop())
   measureNode(gauges, { status: topics.status }, view)
   const node = await serveNode(context, peers, { view })

@@ -1,9 +1,16 @@
+import { isValidName } from '../../protocol/statement.ts'
 import type { ValidationResult } from './validation-result.ts'
 
 /** Returns a network's gossipsub topic names, keyed by their metric labels. The number in them is the protocol version. */
 export function getTopicNames(network: string): Readonly<Record<'prices' | 'status' | 'refusals', string>> {
   const prices = `/gossip-price/1/${network}`
   return { prices, status: `${prices}/status`, refusals: `${prices}/refusals` }
+}
+
+/** Returns the network that an untrusted topic name belongs to, if any. */
+export function findNetworkOfTopic(topic: string): string | undefined {
+  const [, , , network = ''] = topic.split('/')
+  return isValidName(network) && Object.values(getTopicNames(network)).includes(topic) ? network : undefined
 }
 
 /** Validates a message. `from` is the id of the peer that sent it to this node, which is not necessarily its author. */

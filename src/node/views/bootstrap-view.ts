@@ -3,7 +3,9 @@ import type { ApiJson } from '../../api/schemas/api-schemas.ts'
 import type { NodeDirectory } from '../../p2p/notices/node-directory.ts'
 import type { StatusReceiver } from '../../p2p/notices/status-receiver.ts'
 import type { Address } from '../../protocol/address.ts'
+import type { SettingsByRound } from '../../protocol/network.ts'
 import type { SignedStatus } from '../../protocol/status.ts'
+import type { Problem } from '../monitoring/health/problems.ts'
 import { type NetworkViewOptions, type RunningView, createNetworkView } from './network-view.ts'
 import { SeenNodes } from './seen-nodes.ts'
 
@@ -14,6 +16,8 @@ const ISOLATED_REASON = 'It is connected to no other nodes except bootstrap node
 interface BootstrapViewOptions extends NetworkViewOptions {
   readonly receiver: StatusReceiver
   readonly directory: NodeDirectory
+  /** Returns the network of each connected peer that claims to be in another one. */
+  readonly listOtherNetworks: () => readonly string[]
 }
 
 /**
@@ -49,12 +53,19 @@ export function createBootstrapView(options: BootstrapViewOptions): RunningView 
     return nodes.map(toShownNode)
   }
 
+  /** Anybody can connect and claim any network. So this is only a warning, and only while no node of this network is online. */
+  function findOtherNetworkProblems(): readonly Problem[] {
+    const otherNetworks = options.listOtherNetworks()
+    if (otherNetworks.length === 0 || seenNodes.listRecent().some(({ state }) => state !== 'gone')) return []
+    return [{ code: 'other-settings', reason: describeOtherNetworks(otherNetworks, settings) }]
+  }
+
   const view = createNetworkView(options, {
     directory: isOpenNetwork ? { findSigner: findAnySigner } : directory,
     seenNodes,
     // A bootstrap node doesn't depend on anything, so it is always ready.
     getReadinessProblems: () => [],
-    getProblems: () => [],
+    getProblems: findOtherNetworkProblems,
     describeRole: () => ({
       self: null,
       role: 'bootstrap',
@@ -91,6 +102,21 @@ export function createBootstrapView(options: BootstrapViewOptions): RunningView 
       throw new Error('a bootstrap node has no rounds')
     },
   }
+}
+
+/** Names the network that most of the peers are in, and how to join it. */
+function describeOtherNetworks(networks: readonly string[], settings: SettingsByRound): string {
+  const groups = [...Map.groupBy(networks, (network) => network)]
+  const [network, nodes] = groups.reduce((largest, group) => (group[1].length > largest[1].length ? group : largest))
+  const subject = nodes.length === 1 ? '1 connected node belongs' : `${nodes.length} connected nodes belong`
+  // Signed settings override GP_NETWORK.
+  const step = settings.hasVersions()
+    ? "start this node with that network's invitation as GP_JOIN, and a new GP_DATADIR"
+    : `restart this node with GP_NETWORK=${network}`
+  return (
+    `${subject} to another network, ${network}. This node is in ${settings.network}, so it cannot list that network's nodes. ` +
+    `If ${network} is your network, ${step}`
+  )
 }
 
 /** Returns the peer ids of the given nodes that are connected to another given node. It is enough if one end reports the connection. */

@@ -81,6 +81,7 @@ function createReceiver(signers: readonly TestSigner[]) {
       })),
     watch: () => () => undefined,
   }
+  const otherNetworks: string[] = []
   const view = createBootstrapView({
     receiver,
     directory,
@@ -89,6 +90,7 @@ function createReceiver(signers: readonly TestSigner[]) {
     logger: new RecordingLogger(),
     settings: createFixedSettings(settings),
     isPrivate: false,
+    listOtherNetworks: () => otherNetworks,
     versions: () => [],
   })
   view.start()
@@ -103,7 +105,7 @@ function createReceiver(signers: readonly TestSigner[]) {
     return validate(encodeStatusMessage(signed), from)
   }
   const listShown = (): readonly string[] => view.describe().nodes.map(({ signer, state }) => `${signer} ${state}`)
-  return { clock, logger, directory, view, connected, reported, receive, listShown }
+  return { clock, logger, directory, view, connected, reported, receive, listShown, otherNetworks }
 }
 
 describe('a node without a signing key', () => {
@@ -120,6 +122,20 @@ describe('a node without a signing key', () => {
         ['ofBob', bob.address],
       ],
     )
+  })
+
+  it('names the network of most peers and the variable to set, but only while none of its own nodes is online', async () => {
+    const { view, receive, otherNetworks } = createReceiver([])
+    assert.deepEqual(view.describe().requests, [])
+
+    otherNetworks.push('stranger', 'acme', 'acme')
+    const { requests, health } = view.describe()
+    assert.match(requests.join(), /^2 .* GP_NETWORK=acme\./)
+    // Anybody can claim to be in another network.
+    assert.equal(health.healthy, true)
+
+    await receive(alice, 'ofAlice')
+    assert.deepEqual(view.describe().requests, [])
   })
 
   it('shows a connected peer as unlisted, does not forward its status and removes it when it is offline', async () => {
