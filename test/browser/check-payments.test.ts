@@ -96,6 +96,15 @@ describe('payments on the check page', { skip: WITHOUT_BROWSER }, () => {
     assert.equal(await getOverallSign(page), '•')
   })
 
+  it('say which table another copy has replaced', async (t) => {
+    const [proof = assert.fail(), table = assert.fail()] = await value(t, { '1.csv': createLedger(1) })
+    const { page } = await openPage(t, { client: CLIENT })
+    await checkFiles(page, { 'proof.html': proof, 'edited.csv': editAmount(table) })
+    await checkFiles(page, { 'untouched.csv': table })
+    assert.match(await page.locator('#replaced:visible').innerText(), /edited\.csv/)
+    await assertLooksRight(page, 'check-replaced-table')
+  })
+
   it("are not proven if a workbook's format shows another value", async (t) => {
     const [proof = assert.fail(), table = assert.fail()] = await value(t, { 'a.xlsx': await createFormulaLedger(DAY) })
     const { page } = await openPage(t, { client: CLIENT })

@@ -27,7 +27,7 @@ const PAIR = 'ETH-USD'
 const DAY = 20_176
 const MIDNIGHT_MS = (DAY + 1) * DAY_MS
 const NOW_MS = MIDNIGHT_MS + 1.5 * INTERVAL_MS
-const PAYMENTS_CSV = `time,ETH\n${new Date(MIDNIGHT_MS - INTERVAL_MS / 2).toISOString()},1`
+const PAYMENTS_CSV = `time,ETH\n${new Date(MIDNIGHT_MS - INTERVAL_MS / 2).toISOString()},-1`
 
 interface History {
   readonly chain: VersionChain
