@@ -51,6 +51,18 @@ const HAS_LOW_PROPOSAL = `new Promise((resolve) => {
   }
 })`
 
+/** Leaves the page's stored prices as if it had been closed before any co-signature arrived. */
+const KEEP_ONLY_FIRST_SIGNATURES = `new Promise((resolve) => {
+  indexedDB.open('gossip-price-peer').onsuccess = ({ target: { result: database } }) => {
+    const transaction = database.transaction('prices', 'readwrite')
+    const store = transaction.objectStore('prices')
+    store.getAll().onsuccess = ({ target: { result: rows } }) => {
+      for (const row of rows) store.put({ ...row, signatures: new Map([...row.signatures].slice(0, 1)) })
+    }
+    transaction.oncomplete = () => resolve(database.close())
+  }
+})`
+
 /** The date is removed, because the page starts to include it at midnight. */
 async function readRoundTimes(page: Page): Promise<readonly string[]> {
   const times = await page.locator('#rounds tbody th:not([colspan])').allTextContents()
@@ -113,6 +125,22 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
     await page.locator('#announcer', { hasText: '3,000.7' }).waitFor({ state: 'attached' })
     // The history reaches a round only after it has become too old for a check mark.
     await page.getByText('✓ Signed by').waitFor()
+  })
+
+  it('show the number of signatures that the database has, although they have missed one', async (t) => {
+    const database = await createTestDatabase(t)
+    const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 2, env: ENV })
+    network.coinbase.setPrice('ETH-USD', '3021.455')
+    await network.startBootstrap()
+    const [node] = await network.startNodes('node1', 'node2')
+    const page = await openPeer(t, `${node?.httpUrl}/peer`)
+    await page.getByText('Signed by 2 of 2').waitFor()
+    network.coinbase.always(responders.status(503))
+
+    await page.goto(`${node?.httpUrl}/livez`)
+    await page.evaluate(KEEP_ONLY_FIRST_SIGNATURES)
+    await page.goto(`${node?.httpUrl}/peer`)
+    await page.getByText('Signed by 2 of 2').waitFor()
   })
 
   it('receive prices while some nodes are stopped, and still show them when offline', async (t) => {

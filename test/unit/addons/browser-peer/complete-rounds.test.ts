@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { CompleteRounds } from '../../../../src/addons/browser-peer/complete-rounds.ts'
 import { PeerDatabase } from '../../../../src/addons/browser-peer/database.ts'
+import { describeLatestPrice, selectDisplayedPrices } from '../../../../src/addons/browser-peer/displayed-prices.ts'
 import { PriceStore } from '../../../../src/addons/browser-peer/price-store.ts'
 import { createSettingsByRound } from '../../../../src/protocol/trust/round-rules.ts'
 import { firstVersion } from '../../../helpers/agreements/members/version-chains.ts'
@@ -13,16 +14,17 @@ const chain = [firstVersion([alice, bob, carol].map((signer) => [signer, '']))]
 async function openRound() {
   const database = new PeerDatabase()
   const store = await PriceStore.open(database, () => undefined)
-  const rounds = await CompleteRounds.open(
-    database,
-    createSettingsByRound({ chain: () => chain, configured: undefined }),
-  )
+  const settings = createSettingsByRound({ chain: () => chain, configured: undefined })
+  const rounds = await CompleteRounds.open(database, settings)
+  const sources = { pinnedNetwork: { versions: [] }, settings, store, completeRounds: rounds }
+  const display = (nowMs = OBSERVED_AT) => selectDisplayedPrices(sources, null, nowMs)
   return {
     rounds,
     store,
     propose: (...signers: readonly TestSigner[]) =>
       store.write(signers.map(({ address }) => priceRow({ proposer: address }))),
-    hasPrice: () => store.getLatestRoundPrices('ETH-USD', 1, rounds).length > 0,
+    display,
+    hasPrice: () => display().prices.length > 0,
   }
 }
 
@@ -33,6 +35,16 @@ describe("a round on the browser peer's page", () => {
     assert.equal(hasPrice(), false)
     await propose(carol)
     assert.equal(hasPrice(), true)
+  })
+
+  it('has a check mark, and no warning in the title, only while its price is current', async () => {
+    const { propose, display } = await openRound()
+    await propose(alice, bob, carol)
+    const describeAfter = (ageMs: number) =>
+      describeLatestPrice(display(OBSERVED_AT + ageMs), { price: '7', signedBy: '3' })
+    const [current, old] = [describeAfter(1.5 * INTERVAL_MS), describeAfter(1.5 * INTERVAL_MS + 1)]
+    assert.deepEqual([current.proof.includes('✓'), current.title.startsWith('7')], [true, true])
+    assert.deepEqual([old.proof.includes('✓'), old.title.startsWith('7')], [false, false])
   })
 
   it('has a price while a node is known to have the same proposals', async () => {
