@@ -68,7 +68,7 @@ describe('what the dashboard says about the network', { skip: WITHOUT_BROWSER },
       signers,
       nodes,
       clockOffsetMs: Date.now() - Date.parse(sentTime) + 5_000,
-      waitingChanges: [message],
+      waitingChanges: [message, 'A change to the network is waiting.'],
     }
     const { page } = await openDashboard(t, {
       browser: await openBrowser(),
@@ -80,6 +80,8 @@ describe('what the dashboard says about the network', { skip: WITHOUT_BROWSER },
       await page.locator('#waiting-changes').innerText(),
       new RegExp(`at [^T]*\\d:\\d\\d.*: add ${applicant}. Signed by .oslo`),
     )
+    assert.match(await page.locator('#waiting-changes').innerText(), /\nA change/)
+    await takeScreenshot(page, 'waiting-changes')
     assert.equal(await measureOverflow(page), 0)
     assert.match(await page.locator('#round-steps').innerText(), /5 of 5/)
     await takeScreenshot(page, 'signed-change')
@@ -132,6 +134,20 @@ describe('what the dashboard says about the network', { skip: WITHOUT_BROWSER },
     await page.locator('#summary', { hasText: '5 nodes connected' }).waitFor()
     assert.doesNotMatch(await page.locator('#network').innerText(), /0 of 0|No nodes/)
     await takeScreenshot(page, 'bootstrap-before-start')
+  })
+
+  it('does not call a bootstrap node healthy while its peers belong to another network', async (t) => {
+    const world = new SampleNetwork({ nodes: 4, rounds: 0 })
+    world.described = {
+      role: 'bootstrap',
+      self: null,
+      nodes: [],
+      requests: ['Restart this node with GP_NETWORK=acme.'],
+    }
+    const { page } = await openDashboard(t, { browser: await openBrowser(), world })
+    await page.locator('#health .warn', { hasText: 'GP_NETWORK=acme' }).waitFor()
+    assert.doesNotMatch(await page.locator('#health').innerText(), /healthy/)
+    await takeScreenshot(page, 'bootstrap-other-network')
   })
 
   it('counts nodes instead of signers on a bootstrap node without a list', async (t) => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import type { Page } from 'playwright-core'
 import { WITHOUT_BROWSER, openBrowser } from '../helpers/browser/chromium.ts'
-import { openDashboard, takeScreenshot } from '../helpers/browser/dashboard-browser.ts'
+import { openDashboard, takeScreenshot, waitUntilAllChecked } from '../helpers/browser/dashboard-browser.ts'
 import { moveClockEarlyIntoRound } from '../helpers/browser/round-clock.ts'
 import { SampleNetwork } from '../helpers/browser/sample-network.ts'
 import { INTERVAL_MS } from '../helpers/protocol/statements.ts'
@@ -37,14 +37,62 @@ describe('the dialog with the price at a time', { skip: WITHOUT_BROWSER }, () =>
     await dialog.getByText('no price yet').waitFor()
     assert.doesNotMatch(await dialog.innerText(), /\$|✓/)
     await takeScreenshot(page, 'lookup-unwritten')
+    const secondTab = await page.context().newPage()
+    await secondTab.goto(page.url())
+    await secondTab.locator('dialog[open]').getByText('no price yet').waitFor()
 
     const { id } = world.commitNext('3111.11')
     await waitForPrice(page, id)
     await dialog.getByText('not final yet').waitFor()
     isFinal = true
     await dialog.getByText('not final yet').waitFor({ state: 'detached' })
+    await waitForPrice(secondTab, id)
     await page.reload()
     await waitForPrice(page, id)
+  })
+
+  it('shows the price before a whole minute for a link to that minute, as links always have', async (t) => {
+    const world = new SampleNetwork({ nodes: 4, rounds: 6 })
+    const page = await openInUtc(t, world)
+    const minute = new Date((world.newest - 2) * INTERVAL_MS).toISOString().replace(':00.000Z', 'Z')
+    await page.goto(`${page.url()}?at=${minute}`)
+    await waitForPrice(page, world.getRound('ETH-USD', world.newest - 3).id)
+  })
+
+  it('closes with Back, and opens again with Forward', async (t) => {
+    const world = new SampleNetwork({ nodes: 4, rounds: 6 })
+    const { id } = world.getRound('ETH-USD', world.newest - 2)
+    const page = await openInUtc(t, world)
+    const dashboardUrl = page.url()
+    const openFromRow = () => page.locator(`#rounds tr[data-key="${world.newest - 2}"] button`).click()
+    for (const open of [openFromRow, () => goToDate(page, (world.newest - 2) * INTERVAL_MS)]) {
+      await open()
+      await waitForPrice(page, id)
+      await page.goBack()
+      await page.locator('dialog[open]').waitFor({ state: 'detached' })
+      assert.equal(page.url(), dashboardUrl)
+    }
+    await page.goForward()
+    await waitForPrice(page, id)
+  })
+
+  it('tries again if the proposals or a proof fail to load', async (t) => {
+    const world = new SampleNetwork({ nodes: 4, rounds: 6 })
+    const page = await openInUtc(t, world)
+    const dialog = page.locator('dialog[open]')
+    await waitUntilAllChecked(page)
+    // The browser would log a failed request as an error, so these responses are malformed instead.
+    for (const [index, path] of [/v1\/prices\?.*from=/, /v1\/prices\/0x/].entries()) {
+      await page.route(path, (route) => route.fulfill({ body: '{' }))
+      await page.locator(`#rounds tr[data-key="${world.newest - 2 - index}"] button`).click()
+      const failures = dialog.getByText('could not be loaded')
+      await failures.first().waitFor({ state: 'attached' })
+      await takeScreenshot(page, `dialog-retry-${index}`)
+      await page.unroute(path)
+      await failures.first().waitFor({ state: 'detached' })
+      await dialog.getByText('✓ Verified in your browser').waitFor()
+      await page.keyboard.press('Escape')
+    }
   })
 
   it('says that a time is in the future, even if only by seconds', async (t) => {

@@ -2,7 +2,11 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import type { Page } from 'playwright-core'
 import { listLargeFiles, loadAssets } from '../../src/api/web/assets.ts'
+import { startWaitingRoomServer } from '../../src/api/api-server.ts'
+import { systemClock } from '../../src/lib/clock.ts'
+import { noopMetrics } from '../../src/lib/measurements.ts'
 import type { SignedVersion } from '../../src/protocol/members/version-chain.ts'
+import { testMembership } from '../helpers/agreements/members/test-membership.ts'
 import { nextVersion } from '../helpers/agreements/members/version-chains.ts'
 import { startApi } from '../helpers/api/test-api.ts'
 import { WITHOUT_BROWSER, openBrowser } from '../helpers/browser/chromium.ts'
@@ -11,6 +15,7 @@ import { serveReplaceableNode } from '../helpers/browser/replaceable-node.ts'
 import { SampleNetwork, type SampleNetworkOptions } from '../helpers/browser/sample-network.ts'
 import { defer } from '../helpers/defer.ts'
 import { testSigner } from '../helpers/protocol/statements.ts'
+import { RecordingLogger } from '../helpers/recorders.ts'
 import { TIMEOUT_MS, until } from '../helpers/until.ts'
 
 function createMemberNetwork(options: SampleNetworkOptions = {}): SampleNetwork {
@@ -54,7 +59,7 @@ async function openPage(t: TestContext, firstWorld: SampleNetwork, path = '') {
     node.replace(url)
     await until(() => described.mock.callCount() > 0, 'the page asks for the network')
   }
-  return { page, replace }
+  return { page, replace, node }
 }
 
 async function assertNoReloadOrWarning(page: Page): Promise<void> {
@@ -87,6 +92,28 @@ describe('a page that stays open while its node restarts', { skip: WITHOUT_BROWS
     world.described = { pin: `0x${'77'.repeat(32)}`, signers: [world.members[0]?.address ?? assert.fail()] }
     await replace(world)
     await page.locator('#proof[data-check=invalid]').waitFor()
+    assert.match(await page.title(), /^Invalid: /)
+  })
+
+  it('becomes the waiting room if the node has been set up again', async (t) => {
+    const { page, node } = await openPage(t, createMemberNetwork())
+    await page.locator('#proof[data-check=valid]').waitFor()
+    const components = {
+      ...noopMetrics,
+      clock: systemClock,
+      logger: new RecordingLogger(),
+      metrics: undefined,
+      getReason: () => 'waiting',
+      membership: async () => testMembership({ state: 'founding', version: undefined, members: [] }),
+      files: await loadAssets(),
+    }
+    const server = await startWaitingRoomServer(components, {
+      address: { host: '127.0.0.1', port: 0, tries: 1 },
+      hosts: [],
+    })
+    defer(t, () => server.close())
+    node.replace(server.url)
+    await page.locator('#waiting-room').waitFor()
   })
 
   it("keeps the dashboard's form through a signed change, and back to a lagging node", async (t) => {

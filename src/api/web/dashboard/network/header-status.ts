@@ -1,6 +1,6 @@
 import { formatCount } from '../../../../lib/text.ts'
 import { showNetworkInHeader } from '../../site/header.ts'
-import { getFreshness } from '../price/latest-price.ts'
+import { getFreshness } from '../price/price-verdict.ts'
 import {
   getPriceProblems,
   getReadinessProblems,

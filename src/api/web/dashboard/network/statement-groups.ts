@@ -2,7 +2,7 @@
 
 import { formatCount } from '../../../../lib/text.ts'
 import { getStatementDialog } from '../price/price-dialog.ts'
-import { CHECK_LABELS } from '../price/price-tables.ts'
+import { CHECK_LABELS } from '../price/price-verdict.ts'
 import { hasQuorum, isRefusedOrIgnored } from '../round/live-round.ts'
 import type { PendingStatement, PriceJson } from '../state/api-types.ts'
 import {

@@ -12,6 +12,7 @@ import { type Content, el } from '../ui/dom.ts'
 import { createButton, createParagraph } from '../ui/elements.ts'
 import { localizeMessage } from '../ui/format.ts'
 import { formatDateTime } from '../ui/time-format.ts'
+import { getPresentMs } from './link-times.ts'
 import { fetchPriceAt, getPriceDialog } from './price-dialog.ts'
 
 const REPEAT_DELAY_MS = 2_000
@@ -22,27 +23,16 @@ const UNWRITTEN_MESSAGE = 'The round of this time has no price yet. This dialog 
 /** The times of the prices before and after a time that has none. */
 type NearestPrices = Partial<Pick<ApiJson<'Problem'>, 'before' | 'after'>>
 
-interface FoundPrice {
-  readonly price: RoundPrice
-  /** The time for which a link shows this price. */
-  readonly linkTimeMs: number
-}
+type Answer = { readonly isFinal: boolean } & ({ readonly price: RoundPrice } | { readonly explanation: Content })
 
-type Answer = { readonly isFinal: boolean } & (FoundPrice | { readonly explanation: Content })
-
-/**
- * Opens a dialog with the price that was current at a time, and asks the node again until the answer is final.
- *
- * @param endMs - the end of the second or minute that the user has typed. Tables cut a price's time off, so a price
- *   from within that period is opened at its own time.
- */
-export function openPriceAtTime({ openDialog }: Page, timeMs: number, endMs = timeMs): void {
+/** Opens a dialog with the price that was current at a time, and asks the node again until the answer is final. */
+export function openPriceAtTime({ openDialog }: Page, timeMs: number): void {
   let answer: Answer = { isFinal: false, explanation: createParagraph('Loading…') }
   let nextLookupMs = 0
 
   async function updateAnswer(page: Page): Promise<void> {
     nextLookupMs = Infinity
-    answer = await lookUp(page, timeMs, endMs)
+    answer = await lookUp(page, timeMs)
     if (!answer.isFinal) nextLookupMs = Date.now() + REPEAT_DELAY_MS
     page.update({})
   }
@@ -50,23 +40,21 @@ export function openPriceAtTime({ openDialog }: Page, timeMs: number, endMs = ti
   // The page renders every second, and only while the dialog is open does that call this function.
   openDialog((page) => {
     if (Date.now() >= nextLookupMs) void updateAnswer(page)
-    if ('price' in answer) return getPriceDialog(page, answer.price, answer.linkTimeMs)
+    if ('price' in answer) return getPriceDialog(page, answer.price, timeMs, { isLookup: true })
     return { title: `${page.pair}\n${formatDateTime(timeMs)}`, body: answer.explanation }
   })
 }
 
-async function lookUp(page: Page, timeMs: number, endMs: number): Promise<Answer> {
+async function lookUp(page: Page, timeMs: number): Promise<Answer> {
   const [latest] = page.rounds
-  // This computer's clock may be a few seconds behind the latest price.
-  const isFuture = timeMs > page.nowMs && (latest === undefined || timeMs > Date.parse(latest.time))
-  if (isFuture) return explainNoPrice(page, FUTURE_MESSAGE, { before: latest?.time ?? null })
+  if (timeMs > getPresentMs(page)) return explainNoPrice(page, FUTURE_MESSAGE, { before: latest?.time ?? null })
 
   const requestedRound = getRoundAt(timeMs, getSettings(page).intervalMs)
   const hasReachedRound = latest !== undefined && latest.round >= requestedRound
   try {
-    const { price, linkTimeMs } = await findPrice(page.pair, timeMs, endMs)
+    const price = await fetchPriceAt(page.pair, timeMs)
     if (price.final || price.round === requestedRound || hasReachedRound) {
-      return { price, linkTimeMs, isFinal: price.final }
+      return { price, isFinal: price.final }
     }
     return explainNoPrice(page, UNWRITTEN_MESSAGE, { before: price.time })
   } catch (error) {
@@ -75,15 +63,6 @@ async function lookUp(page: Page, timeMs: number, endMs: number): Promise<Answer
     const reason = isStillDue ? UNWRITTEN_MESSAGE : toSentence(localizeMessage(formatError(error)))
     return explainNoPrice(page, reason, nearest)
   }
-}
-
-async function findPrice(pair: string | null, timeMs: number, endMs: number): Promise<FoundPrice> {
-  if (endMs > timeMs) {
-    // If this request fails, the next one reports why, with the time that the user has typed.
-    const price = await fetchPriceAt(pair, endMs).catch(() => undefined)
-    if (price !== undefined) return { price, linkTimeMs: Math.max(timeMs, Date.parse(price.time)) }
-  }
-  return { price: await fetchPriceAt(pair, timeMs), linkTimeMs: timeMs }
 }
 
 /** Shows why there is no price, with buttons for the nearest prices. Only a later price shows that none will follow. */

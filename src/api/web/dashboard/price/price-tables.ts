@@ -11,21 +11,11 @@ import { type Content, el } from '../ui/dom.ts'
 import { type HtmlRow, createSection, createHtmlTable } from '../ui/html-table.ts'
 import { chooseDecimalsForRounds, formatDisplayPrice } from '../ui/price-format.ts'
 import { MINUTE_MS, formatAge, formatRoundTime, formatTimeZone } from '../ui/time-format.ts'
-import { getCheckState, roundToRow } from '../verification/row-checker.ts'
+import { roundToRow } from '../verification/row-checker.ts'
 import { openPastPrices } from './past-prices.ts'
 import { openPriceDialog, openRoundByNumber } from './price-dialog.ts'
+import { getTableStatus } from './price-verdict.ts'
 import { findSignedDayStatus } from './signed-days.ts'
-
-/** The status that tables show for each verification result. `unstored` is a valid price that is not in the database yet. */
-export const CHECK_LABELS = {
-  valid: '✓ verified',
-  unstored: 'not written',
-  'below-quorum': "below today's quorum",
-  invalid: '✕ invalid',
-  waiting: 'verifying…',
-  unverifiable: 'no proof',
-  unchecked: 'not checked',
-} as const
 
 /** How many rows the "Show older prices" button adds. */
 const OLDER_ROWS_PER_CLICK = 20
@@ -149,13 +139,8 @@ function formatGapCells(state: PageState, gap: Gap): readonly string[] {
 
 function toPriceRow(page: Page, round: RoundJson): HtmlRow {
   const check = page.checker.check(roundToRow(round))
-  const checkState = getCheckState(check)
-  const isValidButUnstored = checkState === 'valid' && round.unstored !== undefined
-  const state = isValidButUnstored ? 'unstored' : checkState
+  const { state, status } = getTableStatus(check, round.unstored === undefined)
   const signatureCount = check.result?.signers.length ?? 0
-  const unmetQuorum = check.result?.unmetQuorum
-  // The status repeats the number of signatures, because a phone has no column for it.
-  const status = unmetQuorum === undefined ? CHECK_LABELS[state] : `${signatureCount}, quorum ${unmetQuorum}`
 
   const price = formatDisplayPrice(round.price, chooseDecimalsForRounds(page.rounds))
   const time = formatRoundTime(Date.parse(round.time), getSettings(page).intervalMs, page.nowMs)

@@ -52,16 +52,31 @@ export function buildPageUrl(changes: LinkChanges): URL {
   return url
 }
 
-/** Applies the changes to the page's URL, as a new entry in the browser's history. */
+/** The state of an entry in the browser's history that was added for a dialog. */
+const DIALOG_ENTRY = 'dialog'
+
+/**
+ * Adds an entry to the browser's history, so that Back closes the dialog that is about to open. If the dialog is closed in another way,
+ * the next dialog or view reuses that entry.
+ */
+export function pushDialogEntry(): void {
+  const hasEntry = history.state === DIALOG_ENTRY || parsePageLink().atMs !== undefined
+  if (!hasEntry) history.pushState(DIALOG_ENTRY, '')
+}
+
+/** Applies the changes to the page's URL, as a new entry in the browser's history. Such an entry replaces that of a dialog. */
 export function pushLinkChanges(changes: LinkChanges): void {
   const url = buildPageUrl(changes)
-  if (url.href !== location.href) history.pushState(null, '', url)
+  if (url.href === location.href) return
+  const state = url.searchParams.has('at') ? history.state : null
+  if (history.state === DIALOG_ENTRY) history.replaceState(state, '', url)
+  else history.pushState(null, '', url)
 }
 
 /** Applies the changes to the page's URL, without a new entry in the browser's history. */
 export function replaceLinkChanges(changes: LinkChanges): void {
   const url = buildPageUrl(changes)
-  if (url.href !== location.href) history.replaceState(null, '', url)
+  if (url.href !== location.href) history.replaceState(history.state, '', url)
 }
 
 /** Formats a time for a URL, for example as `2026-12-03T14:05Z`. Seconds are included unless they are zero. */

@@ -1,4 +1,5 @@
 import { formatError } from '../state/api-client.ts'
+import { DialogLoader, type LoadDetails } from './dialog-loader.ts'
 import { type Content, getElement, setText, toNodes } from './dom.ts'
 import { createParagraph } from './elements.ts'
 
@@ -6,8 +7,8 @@ export interface DialogContent {
   readonly title: string
   /** The content that is available immediately. */
   readonly body?: Content
-  /** Loads the content that follows `body`. It is called when the dialog opens, and whenever `version` changes. */
-  readonly load?: () => Promise<Content>
+  /** Loads the content that follows `body`. It is called when the dialog opens, whenever `version` changes, and after a failure. */
+  readonly load?: LoadDetails<Content>
   /** Any string that changes whenever the loaded content becomes outdated. */
   readonly version?: string
 }
@@ -25,8 +26,13 @@ export function createDialog<State>(getState: () => State, onClose: () => void) 
   let currentView: DialogView<State> | undefined
   let loadedContent: Content
   let previouslyFocused: Element | null = null
-  /** The most recent call of the view's `load`. The results of older calls are discarded. */
-  let latestLoad: { readonly version: string | undefined } | undefined
+  const loader = new DialogLoader<Content>((result) => {
+    loadedContent =
+      'details' in result
+        ? result.details
+        : createParagraph(`The details could not be loaded: ${formatError(result.error)}. This dialog keeps trying.`)
+    update()
+  })
 
   dialog.addEventListener('click', ({ target }) => {
     // The target of a click on the backdrop is the dialog element itself.
@@ -44,7 +50,7 @@ export function createDialog<State>(getState: () => State, onClose: () => void) 
   function show(view: DialogView<State>): void {
     if (view(getState()) === undefined) return
     currentView = view
-    latestLoad = undefined
+    loader.reset()
     loadedContent = createParagraph('Loading…')
     body.replaceChildren()
     update()
@@ -61,22 +67,21 @@ export function createDialog<State>(getState: () => State, onClose: () => void) 
     const content = currentView?.(getState())
     if (content === undefined) return
     setText(getElement('dialog-title'), content.title)
-    if (latestLoad === undefined || latestLoad.version !== content.version) void loadContent(content)
+    void loader.loadIfDue(content.load ?? loadNothing, content.version)
     replaceChangedChildren(body, toNodes([content.body, loadedContent]))
   }
 
-  async function loadContent({ load, version }: DialogContent): Promise<void> {
-    const thisLoad = { version }
-    latestLoad = thisLoad
-    const content = await load?.().catch((error: unknown) =>
-      createParagraph(`The details could not be loaded: ${formatError(error)}.`),
-    )
-    if (latestLoad !== thisLoad) return
-    loadedContent = content
-    update()
+  function close(): void {
+    // Until the `close` event, a render would run the view again, and a price's view changes the URL.
+    currentView = undefined
+    dialog.close()
   }
 
-  return { show, update, close: () => dialog.close() }
+  return { show, update, close }
+}
+
+async function loadNothing(): Promise<Content> {
+  return undefined
 }
 
 /**
