@@ -1,7 +1,15 @@
+import process from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-/** This limit only ends a hang, so it is far longer than any condition takes, even on a slow and busy machine. */
-export const TIMEOUT_MS = 600_000
+/** The runner's limit for one test. `npm test` has a lower one than the slow suites, so that a missing guard fails it soon. */
+const TEST_TIMEOUT_MS =
+  Number(process.execArgv.findLast((arg) => arg.startsWith('--test-timeout='))?.split('=')[1]) || Infinity
+
+/**
+ * This limit only ends a hang, so it is far longer than any condition takes, even on a slow and busy machine. It ends before the
+ * runner's, so that the error says what the test was waiting for.
+ */
+export const TIMEOUT_MS = Math.min(600_000, TEST_TIMEOUT_MS / 2)
 
 /**
  * Polls until `condition` returns a truthy value, and returns it. Prefer waiting for an event if there is one.

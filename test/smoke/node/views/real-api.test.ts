@@ -1,0 +1,116 @@
+// The tests in test/smoke/api serve a fake node. These check that a real one passes its own settings and state to the API.
+import assert from 'node:assert/strict'
+import { type TestContext, describe, it } from 'node:test'
+import type { ApiJson } from '../../../../src/api/schemas/api-schemas.ts'
+import { toSignedVersionJson } from '../../../../src/protocol/members/version-json.ts'
+import { getRoundAt } from '../../../../src/protocol/statement.ts'
+import { createSavedNetwork } from '../../../helpers/agreements/members/half-signed.ts'
+import { firstVersion, nextVersion } from '../../../helpers/agreements/members/version-chains.ts'
+import { NodeNetwork, type ObservedNode } from '../../../helpers/cluster/running-node.ts'
+import { responders } from '../../../helpers/core/sources/coinbase-mock.ts'
+import { createTestDatabase } from '../../../helpers/db/postgres.ts'
+import { priceRow } from '../../../helpers/db/price-rows.ts'
+import { openPriceTable } from '../../../helpers/db/price-tables.ts'
+import { openTroubledNetwork } from '../../../helpers/node/troubled-network.ts'
+import { INTERVAL_MS, alice, bob, carol, dave } from '../../../helpers/protocol/statements.ts'
+
+const SIGNERS = [alice, bob, carol, dave]
+const GP_HTTPADDR = '127.0.0.1:0'
+
+async function getJson<Json>({ httpUrl }: ObservedNode, path: string): Promise<Json> {
+  return (await fetch(`${httpUrl}${path}`)).json() as Promise<Json>
+}
+
+async function getStatus({ httpUrl }: ObservedNode, path: string): Promise<number> {
+  const response = await fetch(`${httpUrl}${path}`)
+  await response.body?.cancel()
+  return response.status
+}
+
+/** The source is down and the other signers are offline, so the only prices are those that the test writes. */
+async function openNetwork(t: TestContext, env: Readonly<Record<string, string>> = {}) {
+  const database = await createTestDatabase(t)
+  const options = { databaseUrl: database.url, signers: SIGNERS, quorum: 3, stepMs: 100, env: { GP_HTTPADDR, ...env } }
+  // The database ignores prices that are far ahead of its own clock.
+  const network = await openTroubledNetwork(t, { ...options, startMs: Date.now() })
+  network.setResponder(responders.status(503))
+  return { database, network, nowMs: network.clock.now().wallMs }
+}
+
+describe("a real node's API", () => {
+  it('describes the settings of its variables, and measures the age of a price in its own rounds', async (t) => {
+    const intervalMs = 60_000
+    const { database, network } = await openNetwork(t, { GP_FETCHPRICEINTERVAL: '60', GP_QUIETPERIOD: '20' })
+    const node = await network.startNode('node', alice)
+    await network.until(
+      async () => (await database.query('TABLE networks')).length > 0,
+      'the node has reached its database',
+    )
+
+    const signers = SIGNERS.map(({ address }) => address).toSorted()
+    const described = await getJson<ApiJson<'Network'>>(node, '/v1/network')
+    assert.partialDeepStrictEqual(described, {
+      network: 'test-network',
+      role: 'signer',
+      self: alice.address,
+      simulated: false,
+      private: false,
+      version: null,
+      constants: { intervalMs, quietPeriodMs: 20_000, minimumSigners: 3, pairs: ['ETH-USD'] },
+      client: { network: 'test-network', minimum: 3, intervalMs },
+    })
+    assert.deepEqual([described.signers?.toSorted(), described.client?.signers?.toSorted()], [signers, signers])
+    for (const path of ['/readyz', '/healthz']) assert.equal(await getStatus(node, path), 503, path)
+
+    // A round and two quiet periods take 100 s, and the margin is 120 s. With the default rounds, both prices would be current.
+    const table = openPriceTable(database, { intervalMs })
+    for (const [ageMs, status] of [
+      [300_000, 404],
+      [215_000, 200],
+    ] as const) {
+      const observedAt = network.clock.now().wallMs - ageMs
+      await table.write([priceRow({ observedAt, round: getRoundAt(observedAt, intervalMs) })])
+      // Requests for the latest price share their queries, with a pause in between.
+      await network.clock.advance(100)
+      assert.equal(await getStatus(node, '/v1/prices/latest'), status, `${ageMs} ms`)
+    }
+  })
+
+  it('describes the signed settings of the current round, whatever its variables say, and the change that is waiting', async (t) => {
+    const { network, nowMs } = await openNetwork(t, { GP_MINIMUMSIGNERCOUNT: '2' })
+    const first = firstVersion(SIGNERS.map((signer, index) => [signer, `member${index}`]))
+    const second = nextVersion(first, { minimum: 4, firstRound: getRoundAt(nowMs, INTERVAL_MS) + 10 }, SIGNERS)
+    await network.saveNetwork('node', { ...createSavedNetwork(first), chain: [first, second] })
+    const node = await network.startNode('node', alice)
+
+    const described = await getJson<ApiJson<'Network'>>(node, '/v1/network')
+    assert.partialDeepStrictEqual(described, {
+      pin: second.id,
+      client: { pin: second.id },
+      version: { id: second.id },
+      constants: { minimumSigners: 3 },
+      signedNames: { [alice.address]: 'member0' },
+    })
+    assert.equal(described.waitingChanges.length, 1)
+    const versions = JSON.parse(JSON.stringify([first, second].map(toSignedVersionJson)))
+    assert.deepEqual(await getJson(node, '/v1/network/versions'), versions)
+  })
+
+  it('says on a bootstrap node that its peers belong to another network, until they leave', async (t) => {
+    const { url: databaseUrl } = await createTestDatabase(t)
+    const network = await NodeNetwork.open(t, {
+      databaseUrl,
+      signers: 1,
+      env: { GP_NETWORK: 'acme', GP_MINIMUMSIGNERCOUNT: '1' },
+    })
+    const bootstrap = await network.startBootstrap({ GP_NETWORK: 'gossip-price', GP_SIGNERS: '', GP_HTTPADDR })
+    const getWarnings = async (): Promise<string> =>
+      (await getJson<ApiJson<'Network'>>(bootstrap, '/v1/network')).requests.join()
+
+    const member = await network.startNode('node1')
+    await network.until(async () => (await getWarnings()).includes('GP_NETWORK=acme'), 'the bootstrap node warns')
+    assert.equal(await getStatus(bootstrap, '/healthz'), 200)
+    await member.stop()
+    await network.until(async () => (await getWarnings()) === '', 'the warning ends')
+  })
+})
