@@ -179,9 +179,11 @@ it('a Compose cluster', { skip, timeout: 3_000_000 }, async (t) => {
     assert.match(await clone.run(`${RESTORE} --old-quorum 3 ../backup`), /role prices_reader/)
     await assertRestored()
     assert.equal((await query(toUrl('shop:secret'), 'SELECT FROM orders')).length, 1)
-    await clone.run(`dump=$(ls ../backup/other-databases/my_other.*.dump)\n${RESTORE_OTHER_DATABASE}`)
+    await clone.run(`name=my=other dump=$(ls ../backup/other-databases/my_other.*.dump)\n${RESTORE_OTHER_DATABASE}`)
     assert.match(await clone.run(LIST_DATABASES), /^my=other$/m)
-    await clone.run(`dump=../backup/other-databases/postgres.dump\n${RESTORE_OTHER_DATABASE.replace('--create', '')}`)
+    await clone.run(
+      `name=postgres dump=../backup/other-databases/postgres.dump\n${RESTORE_OTHER_DATABASE.replaceAll('--create', '')}`,
+    )
     await clone.run(`${PSQL} -c 'TABLE in_postgres'`)
   })
 

@@ -67,6 +67,18 @@ SELECT '0x' || repeat('1', 64), 1, signer, jsonb_build_array(jsonb_build_object(
   'epoch', 'test-network', 'ETH-USD', 1, 'coinbase', 'epoch', 1
 FROM concat('0x', repeat('2', 40)) AS signer`
 
+/** The view `invoices` could be filled when the backup was made, but can't be any more. */
+const VIEWS_WITH_STALE_PRICE = [
+  `INSERT INTO networks VALUES ('test-network', 600)`,
+  OLD_PRICE,
+  `CREATE FUNCTION get_rate() RETURNS numeric LANGUAGE sql RETURN 1;
+   CREATE MATERIALIZED VIEW invoices AS SELECT get_rate();
+   CREATE UNIQUE INDEX ON invoices (get_rate);
+   CREATE MATERIALIZED VIEW names AS SELECT network FROM networks;
+   CREATE OR REPLACE FUNCTION get_rate() RETURNS numeric LANGUAGE plpgsql
+     AS 'DECLARE rate numeric; BEGIN SELECT price INTO STRICT rate FROM public.current_price; RETURN rate; END'`,
+]
+
 const HOSTILE_TEXT = `x';\\
 ALTER ROLE "prices_reader" SUPERUSER; --
 GRANT ALL ON prices TO "evil" SUPERUSER; CREATE ROLE "evil2";
@@ -215,6 +227,35 @@ describe('sql/restore-database.sh', { skip, timeout: 480_000 }, () => {
     assert.deepEqual(await query(url, 'TABLE cached'), [])
     await assert.rejects(query(url, 'REFRESH MATERIALIZED VIEW cached'), { code: 'GP002' })
   })
+
+  const ownServer = [
+    DETAILS.getIndentedBlock('### Restore a dump on your own server').replace('OWNER', 'postgres'),
+    DETAILS.getIndentedBlock('2. Fill your materialized views'),
+  ]
+  const otherDatabase = DETAILS.getBlock('### Restore another database').replaceAll('/tmp', '.')
+  for (const [name, database, recipe, expectedCode] of [
+    ['the script', 'prices', RECIPES.Helm.restore, 0],
+    ['the steps for your own server', 'restored', `psql -qf roles.sql; ${ownServer.join('\n')}`, 1],
+    [
+      'the steps for another database',
+      'prices',
+      `psql -qf roles.sql; dropdb prices; name=prices dump=prices.dump\n${otherDatabase}`,
+      1,
+    ],
+  ] as const) {
+    it(`finishes ${name}, and names the materialized view that needs a current price`, async (t) => {
+      const { shell, url } = await loseServer(t, RECIPES.Helm.backUp, VIEWS_WITH_STALE_PRICE)
+      const { exitCode, stderr } = await shell.run(recipe, url)
+      assert.equal(exitCode, expectedCode, stderr)
+      assert.deepEqual([...new Set(stderr.match(/(?<=REFRESH MATERIALIZED VIEW )\S+/g))], ['public.invoices;'], stderr)
+
+      const restoredUrl = replaceDatabaseName(url, database)
+      assert.equal((await query(restoredUrl, 'TABLE names')).length, 2)
+      await shell.succeed('gossip-price migrate', restoredUrl)
+      const readerUrl = Object.assign(new URL(restoredUrl), { username: 'prices_reader', password: 'first' }).href
+      assert.equal((await query(readerUrl, 'TABLE prices')).length, 1)
+    })
+  }
 
   it("doesn't bring the guest's password, which release 2.0.0 has published, to another server", async (t) => {
     const { shell, url } = await loseServer(t, RECIPES.Helm.backUp, [
