@@ -44,6 +44,10 @@ describe('an invalid line in .env', () => {
     })
   }
 
+  it("is no error if it has another program's name that resembles ours", () => {
+    assert.deepEqual(listProblems('GPG_PRIVATE_KEY=a\nGPT_LOG_LEVEL=b\nPOSTGRES__PORT=1\nGPT_SOURCE: c'), [])
+  })
+
   it('is an error for Postgres variables', () => {
     assert.match(listProblems('set PGPASSWORD=geheim').join(), /\b1 \D*\.env\b.* PGPASSWORD=VALUE\b[^=]*$/)
   })

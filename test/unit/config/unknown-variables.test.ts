@@ -13,6 +13,7 @@ describe('the names in the .env of Docker Compose', () => {
   it('are refused if they are misspelled', () => {
     const typos = {
       GP_DATABASE_URL: 'GP_DATABASEURL',
+      GP__PAIRS: 'GP_PAIRS',
       'GP-PAIRS': 'GP_PAIRS',
       gp_network: 'GP_NETWORK',
       POSTGRES_PASWORD: 'POSTGRES_PASSWORD',
@@ -23,6 +24,7 @@ describe('the names in the .env of Docker Compose', () => {
 
   it('may be correct names that Compose does not pass on, or belong to other programs', () => {
     const others = ['POSTGRES_HOST', 'POSTGRES_USER', 'DASHBOARD_PORT_2', 'COMPOSE_FILE', 'GPG_KEY', 'DATABASE_URL']
+    others.push('GPG_PRIVATE_KEY', 'GPT_LOG_LEVEL', 'GPIO_PAIRS', 'POSTGRES__PORT')
     assert.deepEqual(listSuggestions([...VARIABLE_NAMES, ...COMPOSE_VARIABLE_NAMES, ...others]), [])
   })
 })

@@ -155,6 +155,7 @@ describe('docker-compose.yaml', () => {
     }
     assert.equal(start(''), 'random false true')
     assert.match(String(start('prices')), /\nrandom false true$/)
+    assert.match(String(start('# optional')), /\nrandom false true$/)
     assert.equal(start('four'), 'reset to four\nfour')
     assert.equal(start('abc'), 78)
     await rm(`${directory}/grafana.db`)

@@ -35,13 +35,14 @@ async function createService(t: TestContext) {
     .replaceAll(/ \/(?=signers|guest-url)/g, ' ')
     .replace('cat /proc/sys/kernel/random/uuid', 'mktemp XXXXXXXX')
 
-  function start(password = '', psqlStatus = 0) {
+  function run(password = '', psqlStatus = 0): string {
     const settings = { POSTGRES_PASSWORD: password, PUBLISHED_PORT: '5431', PSQL_STATUS: String(psqlStatus) }
     const env = { ...settings, PATH: `${cwd}:${process.env['PATH']}`, PGDATA: cwd }
-    const { stdout } = spawnSync('/bin/sh', [OPTIONS, STUBS + script, 'sh', 'postgres'], { cwd, env, encoding: 'utf8' })
-    return /^(?<superuser>\S+) (?<guest>\S+)\npublic\n$/m.exec(stdout)?.groups
+    return spawnSync('/bin/sh', [OPTIONS, STUBS + script, 'sh', 'postgres'], { cwd, env, encoding: 'utf8' }).stdout
   }
-  return { start, cwd, read: (path: string) => readFileSync(`${cwd}/${path}`, 'utf8') }
+  const start = (password?: string, psqlStatus?: number) =>
+    /^(?<superuser>\S+) (?<guest>\S+)\npublic\n$/m.exec(run(password, psqlStatus))?.groups
+  return { run, start, cwd, read: (path: string) => readFileSync(`${cwd}/${path}`, 'utf8') }
 }
 
 describe('the postgres service of Docker Compose', () => {
@@ -62,6 +63,23 @@ describe('the postgres service of Docker Compose', () => {
     assert.equal(read('signers/postgres.pgpass'), 'postgres:5432:*:postgres:a\\:\\\\b\n')
     const { superuser } = start() ?? assert.fail()
     assert.ok(![first['superuser'], 'a:\\b'].includes(superuser))
+  })
+
+  it('takes a remark for no password, and says so', async (t) => {
+    const { run, start } = await createService(t)
+    const first = start() ?? assert.fail()
+    assert.deepEqual(start('# optional'), first)
+    assert.match(run('# optional'), /POSTGRES_PASSWORD/)
+    assert.equal(start('#1')?.['superuser'], '#1')
+  })
+
+  it('starts a standby, which cannot set passwords', async (t) => {
+    const { run, start, read, cwd } = await createService(t)
+    const first = start() ?? assert.fail()
+    writeFileSync(`${cwd}/standby.signal`, '')
+    rmSync(`${cwd}/signers/postgres.pgpass`)
+    assert.match(run('', 3), /^public$/m)
+    assert.equal(read('signers/postgres.pgpass'), `postgres:5432:*:postgres:${first['superuser']}\n`)
   })
 
   it('opens no port if it cannot set the passwords', async (t) => {
