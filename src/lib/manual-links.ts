@@ -2,7 +2,6 @@
 
 export const STOLEN_KEY_SECTION = '"Someone with a stolen signing key" in docs/security.md'
 export const UNLISTED_KEY_SECTION = '"If a key is unlisted" in docs/setting-changes.md'
-export const MERGE_BACKUP_SECTION = '"Merge a backup" in docs/database-backups.md'
 export const MISSING_CHANGES_SECTION = '"If signed changes are missing" in docs/backup-details.md'
 export const CLONED_NODE_SECTION = '"If a node was cloned" in docs/data-directory.md'
 export const CORRUPT_POSTGRES_SECTION = '"If the embedded Postgres is corrupt" in docs/data-directory.md'
@@ -15,5 +14,8 @@ export const REUSED_NAME_ADVICE = `The prices may belong to an earlier network w
 /** Add this sentence to every message that suggests a value for GP_SIGNERS. */
 export const WHERE_TO_EDIT = 'With npm start, Compose or Helm, see "Where to edit the list" in docs/setting-changes.md'
 
-/** The advice for a database that `gossip-price backup` doesn't save. */
+/** The advice for rows that are missing from a database. */
+export const MERGE_A_BACKUP = 'run gossip-price merge with a backup (see "Merge a backup" in docs/database-backups.md)'
+
+/** The advice for tables that `gossip-price backup` doesn't save. */
 export const USE_PG_DUMP = 'see "Back up the database" in docs/database-backups.md'

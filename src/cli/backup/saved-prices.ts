@@ -4,6 +4,7 @@
 import { posix } from 'node:path'
 import { type DumpOptions, readDump } from '../../db/merge/read-dump.ts'
 import type { RowBatch } from '../../db/merge/row-batch.ts'
+import { DATA_FILES } from '../../lib/data-files.ts'
 import { PeekableStream } from '../../lib/peekable-stream.ts'
 import { BackupError, USE_ANOTHER_BACKUP } from './backup-error.ts'
 import { CHECKSUM_DIRECTORY } from './checksums.ts'
@@ -59,9 +60,22 @@ export async function* readBackupRows(
   readEmbedded: () => AsyncIterable<RowBatch>,
   { warn }: DumpOptions,
 ): AsyncGenerator<RowBatch> {
-  await using dump = new PeekableStream(joinPieces(items))
+  let usesExternalDatabase = false
+  async function* watchItems(): AsyncGenerator<TarItem> {
+    for await (const item of items) {
+      usesExternalDatabase ||= !Buffer.isBuffer(item) && posix.normalize(item.path) === DATA_FILES.externalDatabase.name
+      yield item
+    }
+  }
+
+  await using dump = new PeekableStream(joinPieces(watchItems()))
   const hasPieces = (await dump.peekBytes(1)).length > 0
   yield* hasPieces ? readDump(dump.read() as AsyncIterable<Buffer>, { warn }) : readEmbedded()
+  if (!hasPieces && usesExternalDatabase) {
+    warn(
+      "the backup has only the prices of the node's former embedded Postgres, and not those in its GP_DATABASEURL: merge a backup of that database too",
+    )
+  }
 }
 
 async function* joinPieces(items: AsyncIterable<TarItem>): AsyncGenerator<Buffer> {

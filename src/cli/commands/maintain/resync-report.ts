@@ -1,4 +1,4 @@
-import { MERGE_BACKUP_SECTION } from '../../../lib/manual-links.ts'
+import { MERGE_A_BACKUP } from '../../../lib/manual-links.ts'
 import { groupIntoRanges } from '../../../lib/ranges.ts'
 import { formatCount, formatList } from '../../../lib/text.ts'
 import type { PeerResult, ResyncReport } from '../../../node/resync.ts'
@@ -46,7 +46,7 @@ export function sortResyncFindings(
   const hasAllServedRows = problems.length === 0 && [...report.peers.values()].some(isFullyCopied)
   const cause = hasAllServedRows
     ? ". No connected node serves them, so repeating this command won't help. Unless they were deleted on purpose, check GP_HISTORY " +
-      `on the other nodes, or follow ${MERGE_BACKUP_SECTION}`
+      `on the other nodes, or ${MERGE_A_BACKUP}`
     : ''
   const message = `the database is still missing rows of ${formatIncompleteDays(report)}${cause}`
   return hasStartDate ? { problems: [...problems, message], notes: [] } : { problems, notes: [message] }

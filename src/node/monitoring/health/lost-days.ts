@@ -5,7 +5,7 @@ import { ROW_RETENTION_MS } from '../../../core/consensus/pending-row-store.ts'
 import type { Components } from '../../../lib/components.ts'
 import { DATA_FILES } from '../../../lib/data-files.ts'
 import { ignoreMissingFile, writeFileAtomically } from '../../../lib/files.ts'
-import { MERGE_BACKUP_SECTION } from '../../../lib/manual-links.ts'
+import { MERGE_A_BACKUP } from '../../../lib/manual-links.ts'
 import { formatCount } from '../../../lib/text.ts'
 import { HOUR_MS } from '../../../lib/time.ts'
 import { type DatabaseCheck, createDatabaseCheck } from './database-check.ts'
@@ -61,7 +61,7 @@ export function createLostDaysCheck(components: LostDaysComponents, options: Los
     const period = days.length === 1 ? days[0] : `${formatCount(days.length, 'day')} from ${days[0]} to ${days.at(-1)}`
     return (
       `the database ${options.database} no longer has the prices of ${period}, and nodes only rewrite the last 14 days. ` +
-      `Follow ${MERGE_BACKUP_SECTION}, or accept the loss by moving away ${file}`
+      `Either ${MERGE_A_BACKUP}, or accept the loss by moving away ${file}`
     )
   }
 
