@@ -16,6 +16,7 @@ const HARMLESS: readonly Case[] = [
   [3_567.56, '[Color10][$-409]0.00'],
   [3_567.56, '0.00000E+00'],
   [123_567.56, String.raw`[>=10000000]##\,##\,##\,##0.00;[>=100000]##\,##\,##0.00;##,##0.00`],
+  ['paid', 'General;General;General;[Blue]@'],
   [0.1 + 0.2, '0.00'],
   [TIME, 'yyyy-mm-dd hh:mm:ss'],
   [TIME, String.raw`dd\.mm\.yyyy\ hh:mm;@`],
@@ -48,6 +49,8 @@ const ALWAYS_MISLEADING: readonly Case[] = [
   [-3_567.56, '0.00;-0.00,'],
   [0, '0.00;-0.00;"999"'],
   ['3567.56', '"1"@'],
+  ...[';;;"paid"', '"not "@', String.raw`;;;\o\k`].map((format): Case => ['cancelled', format]),
+  [0, '0;0;"paid"'],
   [TIME, '"2024"-mm-dd hh:mm'],
 ]
 
@@ -65,7 +68,7 @@ describe('a number format', () => {
     assert.deepEqual(listMisleading(MISLEADING_IF_ADDED, false), [])
   })
 
-  it('may never add digits or scale a number', () => {
+  it('may never add digits, scale a number or show other words', () => {
     assert.deepEqual(listMisleading(ALWAYS_MISLEADING, true), ALWAYS_MISLEADING)
     assert.deepEqual(listMisleading(ALWAYS_MISLEADING, false), ALWAYS_MISLEADING)
   })
