@@ -23,9 +23,10 @@ export async function measurePayments(workbench: Workbench): Promise<Measurement
   const directory = workbench.createDirectoryPath()
   mkdirSync(directory)
   const rows = createSampleRows()
+  // Sheets and files have numbers for names. A word would have to be accepted with an option that 3.0.0 refuses.
   const contentByExtension = {
     csv: rows.map((row) => row.map(formatCsvCell).join()).join('\n'),
-    xlsx: await writeXlsx({ sheets: [{ name: 'Payments', rows }] }),
+    xlsx: await writeXlsx({ sheets: [{ name: '1', rows }] }),
   }
 
   const server = await serveSignedDays(DAYS + 2)
@@ -98,7 +99,7 @@ function writeFilesWithEqualAmounts(directory: string): readonly string[] {
       const time = new Date(startMs + 1_000 * (8 * index + shop + 1))
       lines.push(`${formatCsvCell(time)},${(shop + 1) * PAYMENTS + index},0.05`)
     }
-    const file = join(directory, `shop-${shop}.csv`)
+    const file = join(directory, `${shop}.csv`)
     writeFileSync(file, lines.join('\n'))
     return file
   })
@@ -117,7 +118,7 @@ function runValueCommand(version: Version, files: readonly string[], nodeUrl: st
     `--url=${nodeUrl}`,
     `--network=${statement().network}`,
     `--signers=${signers.join()}`,
-    ...(files.length > 1 ? ['--sent=none'] : []),
+    ...(files.length > 1 ? ['--sent=none'] : ['--ignore=Client,Note']),
     ...files,
   ])
 }

@@ -5,7 +5,7 @@ import type { Page } from 'playwright-core'
 import { createFormulaLedger, replaceNumberFormat } from '../helpers/addons/payments/workbooks.ts'
 import { SIGNERS, assertLooksRight, checkFiles, getOverallSign, openPage } from '../helpers/browser/check-page.ts'
 import { WITHOUT_BROWSER } from '../helpers/browser/chromium.ts'
-import { DAY_MS, openPhone, serve } from '../helpers/browser/value-page.ts'
+import { DAY_MS, acceptUnreadText, openPhone, serve } from '../helpers/browser/value-page.ts'
 import { testSigner } from '../helpers/protocol/statements.ts'
 
 const DAY = new Date(Date.now() - 3 * DAY_MS).toISOString().slice(0, 10)
@@ -24,6 +24,8 @@ async function value(t: TestContext, files: Readonly<Record<string, Buffer>>): P
   const page = await openPhone(t, (await serve(t)).url)
   const uploads = Object.entries(files).map(([name, buffer]) => ({ name, mimeType: '', buffer }))
   await page.setInputFiles('#file', uploads)
+  await page.locator('#review:visible, #questions:visible').first().waitFor()
+  if (await page.isVisible('#questions')) await acceptUnreadText(page)
   await page.click('#confirm')
   await page.locator('#result a').first().waitFor()
   const results: Buffer[] = []

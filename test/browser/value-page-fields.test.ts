@@ -4,7 +4,7 @@ import { type TestContext, describe, it } from 'node:test'
 import type { Page } from 'playwright-core'
 import { WITHOUT_BROWSER } from '../helpers/browser/chromium.ts'
 import { findAccessibilityProblems, measureOverflow, takeScreenshot } from '../helpers/browser/dashboard-browser.ts'
-import { DAY_MS, createUpload, openPhone, serve } from '../helpers/browser/value-page.ts'
+import { DAY_MS, acceptUnreadText, createUpload, openPhone, serve } from '../helpers/browser/value-page.ts'
 
 const DAY = new Date(Date.now() - 3 * DAY_MS).toISOString().slice(0, 10)
 
@@ -73,11 +73,12 @@ describe('the fields of the payments page', { skip: WITHOUT_BROWSER }, () => {
 
   it('ask for the encoding by showing how a cell reads', async (t) => {
     const page = await openPhone(t, (await serve(t)).url)
-    const text = `Date (UTC);Client;Montant ETH;Remarque\n${DAY} 11:05;Hélène Roy;1;\n${DAY} 12:05;Luc;4;annulé\n`
+    const text = `Date (UTC);Client;Montant ETH;Statut\n${DAY} 11:05;Hélène Roy;1;payé\n${DAY} 12:05;Luc;4;annulé\n`
     await page.setInputFiles('#file', { name: 'a.csv', mimeType: '', buffer: Buffer.from(text, 'latin1') })
     await page.getByRole('radio', { name: '“Hélène Roy” (windows-1252)' }).check()
     await takeScreenshot(page, 'payments-encoding')
     await page.click('#continue')
+    await acceptUnreadText(page)
     await page.click('#confirm')
     assert.match(await page.locator('#result strong').innerText(), /^1 payment, 1 ETH/)
   })

@@ -59,3 +59,9 @@ export async function openPhone(t: TestContext, url: string, options: BrowserCon
 export function createUpload(name: string, content: string) {
   return { name, mimeType: '', buffer: Buffer.from(content) }
 }
+
+/** Answers the question about unread text: none of it matters. */
+export async function acceptUnreadText(page: Page): Promise<void> {
+  await page.check('#questions [name=ignore]')
+  await page.click('#continue')
+}

@@ -23,6 +23,8 @@ export interface Sheet {
   readonly headerRow: number
   /** Every column that has a header or any content. */
   readonly columns: readonly Column[]
+  /** The columns that the header of the sheet's saved mapping doesn't have. */
+  readonly addedColumns?: readonly Column[]
   /** The base asset, which is the asset whose payments are valued. For the pair `ETH-USD`, it is `ETH`. */
   readonly base: string
   /** The current time. A payment can't be later than this. */

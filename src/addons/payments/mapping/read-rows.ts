@@ -5,7 +5,7 @@ import { type DecimalMark, parseCellDecimal } from '../cells/decimals.ts'
 import { shiftDecimal } from '../cells/money.ts'
 import { findDirection } from '../cells/vocabulary.ts'
 import { type Column, type Sheet, requireColumn } from '../files/columns.ts'
-import { type Cell, formatCell, isFilled } from '../files/grid.ts'
+import { type Cell, formatCell, isFilled, joinCells } from '../files/grid.ts'
 import { type AmountMapping, type Mapping, type RowOverride, getDecimalMark } from './mapping.ts'
 import { normalizeType } from './read-types.ts'
 
@@ -50,6 +50,11 @@ export interface Row {
    * above the header row, joined with spaces.
    */
   readonly title: string
+  /**
+   * The lines of the heading above the row. A line is a row below the header with neither an amount nor a date. If a
+   * heading has fewer lines than the one before, it is a subheading, and starts with the first lines of that one.
+   */
+  readonly heading: readonly string[]
   readonly override: RowOverride | undefined
 }
 
@@ -84,6 +89,9 @@ export function readRows(sheet: Sheet, mapping: Mapping): readonly Row[] {
   let title = `${fileName} ${grid.sheet ?? ''}`
   let titleUnit = findUnit(grid.sheet ?? '', base) ?? findUnit(fileName, base)
 
+  let heading: readonly string[] = []
+  let newLines: string[] = []
+
   const rows: Row[] = []
   for (const [index, cells] of grid.rows.entries()) {
     const filledCells = cells.filter(isFilled)
@@ -101,8 +109,15 @@ export function readRows(sheet: Sheet, mapping: Mapping): readonly Row[] {
       title = index < headerRow ? `${title} ${text}` : text
       if (text.split(' ').length <= MAX_TITLE_WORDS) titleUnit = findUnit(text, base) ?? titleUnit
     }
+    if (isData && legs.length === 0 && !isDate(cells[timeColumn.index])) {
+      newLines.push(joinCells(cells))
+    } else if (isData && newLines.length > 0) {
+      heading = [...heading.slice(0, -newLines.length), ...newLines]
+      newLines = []
+    }
+
     const hasNumericAmount = legs.some(({ amount }) => amount !== '')
-    if (isBelowHeader || hasNumericAmount) rows.push({ index, cells, legs, title, override })
+    if (isBelowHeader || hasNumericAmount) rows.push({ index, cells, legs, title, heading, override })
   }
   return rows
 }

@@ -50,6 +50,17 @@ export function relocateOverrides(overrides: readonly RowOverride[], grid: Grid)
   })
 }
 
+/** Returns overrides that find the same rows in another form of a sheet, such as one with more columns. */
+export function translateContents(overrides: readonly RowOverride[], from: Grid, to: Grid): readonly RowOverride[] {
+  if (overrides.length === 0) return []
+  const newContents = listRowContents(to)
+  const translations = new Map(listRowContents(from).map((content, index) => [content, newContents[index]]))
+  return overrides.map((override) => {
+    const { content } = override
+    return content === undefined ? override : { ...override, content: translations.get(content) ?? content }
+  })
+}
+
 /** An entry of `--row`, such as `7=skip` or `May:7=0.5`. */
 export interface RowEdit extends RowOverride {
   /** The name of the file or sheet, if the entry specifies one. */

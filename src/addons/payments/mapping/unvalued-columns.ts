@@ -4,6 +4,7 @@ import { parseAnyDecimal } from '../cells/decimals.ts'
 import { HEADERS, compileTerms, isFeeHeader } from '../cells/vocabulary.ts'
 import { type Column, isNonZero, mostCellsMatch } from '../files/columns.ts'
 import { findKnownExport } from '../known-exports/known-exports.ts'
+import { getSavedLayout } from './added-columns.ts'
 import type { PaymentSheet } from './apply-mapping.ts'
 
 const INCOME_HEADERS =
@@ -29,8 +30,8 @@ export function describeUnvaluedColumns(sheet: PaymentSheet): readonly string[] 
 }
 
 function findUnvaluedColumns(sheet: PaymentSheet): readonly Column[] {
-  const { columns, time, clock, zone, amounts, others, base, grid, mapping } = sheet
-  const known = mapping.export === undefined ? undefined : findKnownExport(grid)?.known
+  const { columns, time, clock, zone, amounts, others, base, mapping } = sheet
+  const known = mapping.export === undefined ? undefined : findKnownExport(getSavedLayout(sheet))?.known
   const valuedAmounts = amounts.filter(({ direction }) => direction !== 'skip')
   const usedColumns = new Set([time, clock, zone, ...valuedAmounts.flatMap(({ column, asset }) => [column, asset])])
   // A row without a main amount may still have income, such as a validator's reward for proposing a block.

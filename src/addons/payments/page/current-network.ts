@@ -2,11 +2,11 @@
 
 import { fetchJson } from '../../../api/web/dashboard/state/api-client.ts'
 import type { Network } from '../../../api/web/dashboard/state/api-types.ts'
-import { mayBeSameNetwork } from '../../../api/web/dashboard/state/network-identity.ts'
 import { el, getElement } from '../../../api/web/dashboard/ui/dom.ts'
 import { confirmNetwork } from '../../../api/web/dashboard/verification/confirm-network.ts'
 import { getInitialTrust, showNetworkInHeader, showTrust } from '../../../api/web/site/header.ts'
 import { initPin } from '../../../api/web/site/pin.ts'
+import { keepPinnedTrust, listPairChoices } from './network-changes.ts'
 
 const pin = initPin()
 showTrust(getInitialTrust(pin))
@@ -23,7 +23,8 @@ export async function loadNetwork(): Promise<Network | undefined> {
   const reported = await fetchJson<Network>('/v1/network')
   showNetworkInHeader(reported)
   showPairs(reported.constants?.pairs ?? [])
-  trustedNetwork = keepPinnedTrust(reported) ?? (await confirmNetwork(pin, Promise.resolve(reported)))
+  const kept = pin === null ? undefined : keepPinnedTrust(trustedNetwork, reported)
+  trustedNetwork = kept ?? (await confirmNetwork(pin, Promise.resolve(reported)))
   return trustedNetwork
 }
 
@@ -32,18 +33,9 @@ export async function getNetwork(): Promise<Network | undefined> {
   return trustedNetwork ?? loadNetwork()
 }
 
-/** A client follows signed changes from a confirmed version by itself, and a lagging node may not know that version. */
-function keepPinnedTrust(reported: Network): Network | undefined {
-  if (pin === null || trustedNetwork === undefined || !mayBeSameNetwork(trustedNetwork, reported)) return undefined
-  const { client } = trustedNetwork
-  return client !== null && 'pin' in client ? { ...trustedNetwork, constants: reported.constants } : undefined
-}
-
-/** The selected pair stays in the list, so that no other pair takes its place unnoticed. */
 function showPairs(pairs: readonly string[]): void {
   const select = getElement('pair', HTMLSelectElement)
   const selected = select.value
-  const listed = selected === '' || pairs.includes(selected) ? pairs : [selected, ...pairs]
-  select.replaceChildren(...listed.map((pair) => el('option', {}, pair)))
+  select.replaceChildren(...listPairChoices(pairs, selected).map((pair) => el('option', {}, pair)))
   if (selected !== '') select.value = selected
 }

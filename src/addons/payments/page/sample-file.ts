@@ -10,11 +10,12 @@ interface RoundsResponse {
 /** The sample uses the oldest of this many rounds. With the default round length, their day is signed, so they can be proven. */
 const ROUND_COUNT = 300
 
+/** Names would raise the question about unread text before a visitor has seen any result. */
 const PAYMENTS = [
-  { customer: 'Ada', amount: '1.2', status: 'paid' },
-  { customer: 'Grace', amount: '0.5', status: 'paid' },
-  { customer: 'Linus', amount: '0.8', status: 'failed' },
-  { customer: 'Edsger', amount: '2', status: 'paid' },
+  { order: '1041', amount: '1.2', status: 'paid' },
+  { order: '1042', amount: '0.5', status: 'paid' },
+  { order: '1043', amount: '0.8', status: 'failed' },
+  { order: '1044', amount: '2', status: 'paid' },
 ]
 
 /**
@@ -34,11 +35,11 @@ export async function createSampleCsv(pair: string, intervalMs: number): Promise
   }
 
   const [asset = ''] = pair.split('-')
-  const rows = PAYMENTS.map(({ customer, amount, status }, index) => {
+  const rows = PAYMENTS.map(({ order, amount, status }, index) => {
     const time = times[index] ?? times.at(-1)
-    return [time, customer, asset, amount, status].join(',')
+    return [time, order, asset, amount, status].join(',')
   })
-  return ['Date,Customer,Asset,Amount,Status', ...rows, ''].join('\n')
+  return ['Date,Order,Asset,Amount,Status', ...rows, ''].join('\n')
 }
 
 function formatRetryAdvice(oldestRound: number | undefined, intervalMs: number): string {

@@ -2,8 +2,7 @@
 
 import { el } from '../../../api/web/dashboard/ui/dom.ts'
 import type { Question, UnsignedTable } from '../mapping/questions.ts'
-
-export const TABLE_DIRECTIONS_FIELD = 'sent tables'
+import { TABLE_DIRECTIONS_FIELD, formatReceivedTables } from './question-fields.ts'
 
 /** @param previous - the fieldset that this one replaces. Its tables are kept, because an answered one raises no question */
 export function createTableDirectionsFieldset(
@@ -27,10 +26,11 @@ export function createTableDirectionsFieldset(
     labels,
   )
 
-  // A plain `none` would also answer the questions about other tables.
   function updateOthersReceived(): void {
     const unchecked = fieldset.querySelectorAll<HTMLInputElement>('[data-prefix]:not(:checked)')
-    othersReceived.dataset['answer'] = Array.from(unchecked, ({ dataset }) => `${dataset['prefix']}none`).join()
+    othersReceived.dataset['answer'] = formatReceivedTables(
+      Array.from(unchecked, ({ dataset }) => dataset['prefix'] ?? ''),
+    )
   }
   updateOthersReceived()
   fieldset.addEventListener('input', updateOthersReceived)

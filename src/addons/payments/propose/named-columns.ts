@@ -5,7 +5,14 @@ import { type Column, getColumnId, requireColumn } from '../files/columns.ts'
 import { SpreadsheetError, formatCell } from '../files/grid.ts'
 import { type Answers, type MappingDraft, quoteArgument } from '../mapping/questions.ts'
 import type { Row } from '../mapping/read-rows.ts'
-import { EMPTY_VALUE, OTHER_VALUE, listPossibleValues, normalizeType } from '../mapping/read-types.ts'
+import {
+  EMPTY_VALUE,
+  HEADINGS,
+  OTHER_VALUE,
+  formatHeading,
+  listPossibleValues,
+  normalizeType,
+} from '../mapping/read-types.ts'
 import { parseTreatments } from '../mapping/treatments.ts'
 import type { TypeCandidate } from './type-columns.ts'
 import { type TypeDraft, listOptionValues, parseValueList, qualifyValue } from './type-draft.ts'
@@ -14,7 +21,8 @@ import { type TypeDraft, listOptionValues, parseValueList, qualifyValue } from '
 export const RESERVED_NAMES: ReadonlySet<string> = new Set(['all', 'none', EMPTY_VALUE, OTHER_VALUE])
 
 interface NamedValue {
-  readonly column: Column
+  /** Undefined for a heading. */
+  readonly column: Column | undefined
   readonly value: string
   /** How the option spells it. */
   readonly name: string
@@ -47,15 +55,16 @@ export function findNamedColumns(
   return Array.from(
     Map.groupBy(namedValues, ({ column }) => column),
     ([column, named]): TypeCandidate => {
-      const id = getColumnId(column, draft.columns)
+      const id = column && getColumnId(column, draft.columns)
       if (named.some(({ name }) => paymentValues.has(name))) return { column: id, role: 'type', values: {} }
 
-      const saved = typeColumns.find((type) => type.column === id && type.read === 'listed')
+      const read = column === undefined ? 'heading' : 'listed'
+      const saved = typeColumns.find((type) => type.column === id && type.read === read)
       const values = Object.fromEntries([
         ...named.map(({ value }) => [value, null] as const),
         ...(saved?.treatments ?? []),
       ])
-      return { column: id, role: 'hint', read: 'listed', values }
+      return { column: id, role: 'hint', read, values }
     },
   )
 }
@@ -70,20 +79,24 @@ function findNamedValues(
   const names = [...listMentionedValues(answers)].filter((name) => !knownNames.has(name))
   if (names.length === 0) return []
 
-  const readColumns = typeColumns.filter(({ read }) => read === undefined || read === 'flag')
+  const readColumns = typeColumns.filter(({ read }) => read === undefined)
   const readColumnSet = new Set(readColumns.map(({ column = '' }) => requireColumn(columns, column)))
   const found: NamedValue[] = []
-  for (const column of columns.filter((candidate) => !readColumnSet.has(candidate))) {
-    const prefix = qualifyValue('', { column: getColumnId(column, columns) })
+  const paymentValues = parseValueList(answers.types)
+  for (const column of [...columns.filter((candidate) => !readColumnSet.has(candidate)), undefined]) {
+    const prefix = qualifyValue('', { column: column === undefined ? HEADINGS : getColumnId(column, columns) })
     const applicable = names.filter((name) => name.startsWith(prefix) || unknownValues.has(name))
     if (applicable.length === 0) continue
 
-    const texts = new Set(rows.map(({ cells }) => formatCell(cells[column.index])))
-    const wholeValues = new Set(Array.from(texts, normalizeType))
+    const readText = ({ cells, heading }: Row): string =>
+      column === undefined ? formatHeading(heading) : formatCell(cells[column.index])
+    const texts = new Set(rows.map(readText))
+    // `--types` can't refer to headings.
+    const wholeValues = new Set(column === undefined ? [] : Array.from(texts, normalizeType))
     const listableValues = new Set([...texts].flatMap((text) => listPossibleValues(text, column)))
     for (const name of applicable) {
       const value = name.startsWith(prefix) ? name.slice(prefix.length) : name
-      const values = parseValueList(answers.types).has(name) ? wholeValues : listableValues
+      const values = paymentValues.has(name) ? wholeValues : listableValues
       if (values.has(value)) found.push({ column, value, name })
     }
   }
@@ -95,8 +108,8 @@ function requireOneColumnEach(found: readonly NamedValue[]): void {
   for (const [name, matches] of Map.groupBy(found, (named) => named.name)) {
     const [first] = matches
     if (first === undefined || matches.length === 1) continue
-    const headers = formatList(matches.map(({ column }) => `"${column.name}"`))
-    const example = quoteArgument(qualifyValue(name, { column: first.column.name }))
+    const headers = formatList(matches.map(({ column }) => `"${column?.name ?? HEADINGS}"`))
+    const example = quoteArgument(qualifyValue(name, { column: first.column?.name ?? HEADINGS }))
     throw new SpreadsheetError(
       `the columns ${headers} have the value "${name}". Specify one of them, for example as ${example}`,
     )

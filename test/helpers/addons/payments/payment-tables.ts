@@ -10,6 +10,8 @@ interface ReadOptions extends Answers {
   readonly name?: string
   /** The text of a mapping file. */
   readonly mapping?: string
+  /** Whether unread text raises its question. By default it is accepted, for tests whose subject is something else. */
+  readonly showsText?: boolean
 }
 
 function toBytes(table: string): Uint8Array {
@@ -19,11 +21,12 @@ function toBytes(table: string): Uint8Array {
 /** Reads a table in which `@1` to `@9` stand for 14:05 UTC on that day of November 2026. */
 export function readTable(
   content: string | Uint8Array,
-  { name = 'a.csv', mapping, ...answers }: ReadOptions = {},
+  { name = 'a.csv', mapping, showsText = false, ...answers }: ReadOptions = {},
 ): Promise<readonly PaymentFile[]> {
   const bytes = typeof content === 'string' ? toBytes(content) : content
   const mappingFile = mapping === undefined ? undefined : parseMappingFile('mapping.json', mapping)
-  return readPaymentFiles([{ name, bytes }], { base: 'ETH', nowMs: NOW, answers, mappingFile })
+  const read = showsText ? readPaymentFiles : readAcceptingText
+  return read([{ name, bytes }], { base: 'ETH', nowMs: NOW, answers, mappingFile })
 }
 
 /** Returns each row's amount if it is a payment, and its kind otherwise. */
@@ -34,7 +37,7 @@ export async function readOutcomes(content: string | Uint8Array, options?: ReadO
 }
 
 export async function readQuestions(content: string | Uint8Array, options?: ReadOptions): Promise<readonly Question[]> {
-  const error = await readTable(content, options).catch((thrown: unknown) => thrown)
+  const error = await readTable(content, { ...options, showsText: true }).catch((thrown: unknown) => thrown)
   assert.ok(error instanceof QuestionError, 'expected a question')
   return error.questions
 }
@@ -47,7 +50,7 @@ export async function saveMapping(content: string | Uint8Array, options?: ReadOp
 /** Reads several tables together, as the files `a.csv`, `b.csv` and so on. By default, times are in UTC, and signs are trusted. */
 export async function readTables(contents: readonly string[], answers: Answers = {}): Promise<readonly PaymentSheet[]> {
   const inputs = contents.map((content, index) => ({ name: `${'abcdef'[index]}.csv`, bytes: toBytes(content) }))
-  const files = await readPaymentFiles(inputs, {
+  const files = await readAcceptingText(inputs, {
     base: 'ETH',
     nowMs: NOW,
     answers: { timezone: 'UTC', sent: 'none', ...answers },
@@ -65,3 +68,9 @@ export async function ignoreUnreadColumns<Result>(read: (answers: Answers) => Pr
     return read({ ignore: question.answers[0] })
   }
 }
+
+/** Like `readPaymentFiles`, but accepts all unread text. */
+export const readAcceptingText: typeof readPaymentFiles = async (inputs, options) =>
+  ignoreUnreadColumns(async (answers) =>
+    readPaymentFiles(inputs, { ...options, answers: { ...options.answers, ...answers } }),
+  )

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { sumDecimals } from '../../../../src/addons/payments/cells/money.ts'
 import { type Answers, QuestionError } from '../../../../src/addons/payments/mapping/questions.ts'
-import { readPaymentFiles } from '../../../../src/addons/payments/read-files.ts'
+import { readAcceptingText } from '../../../helpers/addons/payments/payment-tables.ts'
 
 const NOW = Date.parse('2026-12-21T12:00:00Z')
 
@@ -15,7 +15,7 @@ function createTable(header: string, ...rows: readonly string[]) {
 /** Reads the tables as `1.csv`, `2.csv` and so on, and adds up their payments. */
 async function getTotal(tables: readonly string[], answers: Answers) {
   const inputs = tables.map((text, index) => ({ name: `${index + 1}.csv`, bytes: Buffer.from(text) }))
-  const files = await readPaymentFiles(inputs, { base: 'ETH', nowMs: NOW, answers })
+  const files = await readAcceptingText(inputs, { base: 'ETH', nowMs: NOW, answers })
   const payments = files.flatMap((file) => file.sheets).flatMap((sheet) => sheet.payments)
   return sumDecimals(payments.map(({ amount }) => amount))
 }

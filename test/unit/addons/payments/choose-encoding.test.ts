@@ -3,9 +3,9 @@ import { describe, it } from 'node:test'
 import { decodeTextFile } from '../../../../src/addons/payments/files/open-spreadsheet.ts'
 import { readOutcomes, readQuestions, saveMapping } from '../../../helpers/addons/payments/payment-tables.ts'
 
-const LEDGER = `Date;Client;Montant ETH;Remarque
-2026-11-25 11:05:12;Hélène Roy;1;
-2026-11-26 12:05:12;Frédéric Petit;2;
+const LEDGER = `Date;Client;Montant ETH;Statut
+2026-11-25 11:05:12;Hélène Roy;1;paid
+2026-11-26 12:05:12;Frédéric Petit;2;paid
 2026-11-27 13:05:12;Luc Martin;4;annulé
 `
 const IN_CODE_PAGE = Buffer.from(LEDGER, 'latin1')

@@ -6,17 +6,22 @@ import { type Answers, QuestionError } from '../../../../src/addons/payments/map
 import { type PaymentFile, readPaymentFiles } from '../../../../src/addons/payments/read-files.ts'
 import { listFileCautions } from '../../../../src/addons/payments/summary.ts'
 import { openPayments } from '../../../../src/addons/payments/value-files.ts'
+import { readAcceptingText } from '../../../helpers/addons/payments/payment-tables.ts'
 
 const NOW = Date.parse('2026-12-21T12:00:00Z')
 /** In the tables below, these letters stand for two times. */
 const TIMES: Readonly<Record<string, string>> = { A: '2026-11-05T14:05:00Z', B: '2026-11-16T09:30:00Z' }
 
-function open(contents: readonly (string | Uint8Array)[], answers: Answers = {}): Promise<readonly PaymentFile[]> {
+function open(
+  contents: readonly (string | Uint8Array)[],
+  answers: Answers = {},
+  read = readAcceptingText,
+): Promise<readonly PaymentFile[]> {
   const named = contents.map((content, index) => {
     const text = typeof content === 'string' && content.replace(/@([AB])/g, (_, name: string) => TIMES[name] ?? '')
     return { name: `file ${index}`, bytes: Buffer.from(text || content) }
   })
-  return readPaymentFiles(named, { base: 'ETH', nowMs: NOW, answers })
+  return read(named, { base: 'ETH', nowMs: NOW, answers })
 }
 
 /** What becomes of each line: the letter of its time and its amount, or its kind. */
@@ -34,7 +39,7 @@ function summarizeLines(files: readonly PaymentFile[]): string {
 }
 
 async function listQuestions(contents: readonly (string | Uint8Array)[]): Promise<readonly string[]> {
-  const error = await open(contents).catch((thrown: unknown) => thrown)
+  const error = await open(contents, {}, readPaymentFiles).catch((thrown: unknown) => thrown)
   assert.ok(error instanceof QuestionError, 'nothing was asked')
   return error.questions.map(({ option }) => option)
 }
@@ -59,7 +64,7 @@ describe('an unambiguous table', () => {
     'assets under any heading': ['Time,Amount,What\n@A,0.85,Ether\n@B,10,Cardano', 'A 0.85, other-asset'],
     'small amounts that nothing names': ['Time,Amount\n@A,0.85\n@B,1.25', 'A 0.85, B 1.25'],
     'Spanish columns for both directions': ['Fecha,Ingresos (ETH),Gastos (ETH)\n@A,0.85,\n@B,,0.3', BOTH],
-    'a cancellation in Polish': ['Data,ETH,Uwagi\n@A,0.85,\n@B,2,anulowano', 'A 0.85, no-payment'],
+    'a cancellation in Polish': ['Data,ETH,Status\n@A,0.85,ok\n@B,2,anulowano', 'A 0.85, no-payment'],
     'no amount in an open order': ['Time,ETH,Status\n@A,0.85,Paid\n@B,,Open', 'A 0.85, no-amount'],
     'a currency for its fees': ['Time,Amount,Currency,Fee,Currency\n@A,12,USDC,0.001,ETH', 'other-asset'],
     'a time zone in its title': ['All times are in UTC+8\nDate,ETH\n2026-11-05 22:05,0.85', 'A 0.85'],

@@ -84,7 +84,7 @@ function parseAddress(text: string): Address {
 }
 
 /** Reads an element's attribute `ref`. The result is undefined unless it looks like `A1:C5` or `A1`. */
-export function readRange({ attributes }: XmlElement): CellRange | undefined {
+export function readRange({ attributes }: Pick<XmlElement, 'attributes'>): CellRange | undefined {
   const [first, last = first] = attributes['ref']?.split(':').map(findAddress) ?? []
   return first === undefined || last === undefined ? undefined : { first, last }
 }

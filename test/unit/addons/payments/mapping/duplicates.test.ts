@@ -2,8 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { sumDecimals } from '../../../../../src/addons/payments/cells/money.ts'
 import type { Answers } from '../../../../../src/addons/payments/mapping/questions.ts'
-import { readPaymentFiles } from '../../../../../src/addons/payments/read-files.ts'
-import { ignoreUnreadColumns, readTables } from '../../../../helpers/addons/payments/payment-tables.ts'
+import { readAcceptingText, readTables } from '../../../../helpers/addons/payments/payment-tables.ts'
 
 const ETHERSCAN =
   'Txhash,Blockno,UnixTimestamp,DateTime (UTC),From,To,ContractAddress,Value_IN(ETH),Value_OUT(ETH),CurrentValue @ $3000/Eth,TxnFee(ETH),TxnFee(USD),Historical $Price/Eth,Status,ErrCode,Method'
@@ -29,7 +28,7 @@ function createSales(idHeader: string, days: readonly number[]): string {
 
 /** Returns the total amount, followed by each refused row and each warning about duplicates. */
 async function summarize(tables: readonly string[], answers?: Answers): Promise<string> {
-  const sheets = await ignoreUnreadColumns((ignore) => readTables(tables, { ...answers, ...ignore }))
+  const sheets = await readTables(tables, answers)
   const total = sumDecimals(sheets.flatMap(({ payments }) => payments.map(({ amount }) => amount)))
   const parts = [total]
   for (const { name, others, duplicateWarnings = [] } of sheets) {
@@ -155,7 +154,7 @@ describe('an export and its renamed copy', () => {
   it('count once, although only one name has the time zone', async () => {
     const bytes = Buffer.from('Time,ETH\n2026-11-01 14:05,2')
     const inputs = ['history(UTC+7).csv', 'november.csv'].map((name) => ({ name, bytes }))
-    const files = await readPaymentFiles(inputs, {
+    const files = await readAcceptingText(inputs, {
       base: 'ETH',
       nowMs: Date.parse('2026-12-21'),
       answers: { timezone: 'UTC', sent: 'none' },

@@ -11,7 +11,6 @@ import { listFileCautions } from '../../../../../src/addons/payments/summary.ts'
 import { createParts, createSheetXml, createTextRow, packParts } from '../../../../helpers/addons/payments/workbooks.ts'
 import { parsePaymentTimeZone } from '../../../../../src/addons/payments/cells/time-zones.ts'
 import {
-  ignoreUnreadColumns,
   readOutcomes,
   readQuestions,
   readTable,
@@ -30,8 +29,7 @@ describe('a proposed mapping without open questions', () => {
     'assets before their amounts': ['Cur.,Buy,Cur.,Sell,Time\nETH,0.85,USD,900,@1\nUSD,400,ETH,0.3,@2', '0.85, -0.3'],
   }
   for (const [title, [table, outcomes]] of Object.entries(cases)) {
-    it(`is applied to ${title}`, async () =>
-      assert.equal(await ignoreUnreadColumns((answers) => readOutcomes(table, answers)), outcomes))
+    it(`is applied to ${title}`, async () => assert.equal(await readOutcomes(table), outcomes))
   }
 
   it('reads times that end with the year', async () => {

@@ -83,7 +83,7 @@ describe('values that differ only in an identifier', () => {
       '0.1, -0.2',
     )
     const transfers = `Date,Type,Received ETH,Sent ETH\n@1,Transfer: ${createHash(1)},0.3,0.1`
-    assert.equal(await readOutcomes(transfers), await readOutcomes(transfers.replace(createHash(1), 'x')))
+    assert.equal(await readOutcomes(transfers, { types: 'transfer' }), 'refused')
   })
 
   it('cause a question about a doubtful word, however many rows have it', async () => {

@@ -15,6 +15,7 @@ import {
   replaceNumberFormat,
   unpackParts,
 } from '../../../../helpers/addons/payments/workbooks.ts'
+import { ignoreUnreadColumns } from '../../../../helpers/addons/payments/payment-tables.ts'
 import { simulateNodes } from '../../../../helpers/client/simulated-nodes.ts'
 import { createArchiveFiles, createSampleDays } from '../../../../helpers/db/verify/sample-archive.ts'
 import { alice, bob, carol } from '../../../../helpers/protocol/statements.ts'
@@ -35,7 +36,10 @@ function toFiles(contents: readonly Content[]): readonly NamedBytes[] {
 async function value(t: TestContext, contents: readonly Content[], answers: Answers = {}, rates?: NamedBytes) {
   const run = simulateNodes(t, { node: { files: archive } }, NOW)
   const request = { answers: { ...answers, currency: rates && 'EUR' }, rates, client, pairs: [], nowMs: NOW }
-  const { valued, contents: tables } = await run(valueFiles(await openPayments(toFiles(contents), request), request))
+  const opened = await ignoreUnreadColumns(async (ignore) =>
+    openPayments(toFiles(contents), { ...request, answers: { ...request.answers, ...ignore } }),
+  )
+  const { valued, contents: tables } = await run(valueFiles(opened, request))
   t.mock.reset()
   t.mock.timers.reset()
   const [bytes = assert.fail()] = tables
@@ -155,6 +159,28 @@ describe('the verdict on an edited table', () => {
     assert.equal(await getVerdict(await replaceNumberFormat(bytes, '0.00', '"1"0.00'), list), 'not proven')
   })
 
+  it('is not proven if a format disguises any cell that is compared, also in a row without a value', async (t) => {
+    const rows = [
+      ['Sales'],
+      ['Time', 'ETH', 'Status', 'Name'],
+      ['2025-04-01T10:05Z', 2, 'paid', 'Ada'],
+      ['2025-04-02T10:05Z', 0.5, 'cancelled', 'Ben'],
+      ['Checked'],
+    ]
+    const getVerdictWith = async (key: string, format: string) => {
+      const cells = new Map([[key, { style: { numFmt: '0.0000' } }]])
+      const { bytes, list } = await value(t, [await writeXlsx({ sheets: [{ name: 'Shop', rows, cells }] })])
+      return getVerdict(await replaceNumberFormat(bytes, '0.0000', format), list)
+    }
+    for (const key of ['0,0', '1,3', '2,2', '3,2', '4,0']) {
+      assert.equal(await getVerdictWith(key, ';;;"paid"'), 'not proven', key)
+    }
+    assert.equal(await getVerdictWith('3,1', '"1"0.0'), 'not proven')
+    assert.equal(await getVerdictWith('3,1', '0.0%'), 'not proven')
+    assert.equal(await getVerdictWith('3,1', '0.0'), 'matches')
+    assert.equal(await getVerdictWith('3,3', ';;;"Cleo"'), 'matches')
+  })
+
   it("matches if the author's status column shows percentages, but not if the amounts do", async (t) => {
     const rows = [
       ['Time', 'ETH', 'Paid'],
@@ -228,7 +254,7 @@ describe('the verdict on an edited table', () => {
 describe('an untouched table', () => {
   it('matches in the encoding that its proof names', async (t) => {
     const table =
-      'Date (UTC);Client;Montant ETH;Remarque\n2025-04-01 11:05;Hélène Frédéric;1;\n2025-04-02 13:05;Luc;4;annulé\n'
+      'Date (UTC);Client;Montant ETH;Statut\n2025-04-01 11:05;Hélène Frédéric;1;payé\n2025-04-02 13:05;Luc;4;annulé\n'
     const { bytes, list } = await value(t, [Buffer.from(table, 'latin1')], { encoding: 'windows-1252' }, RATES)
     assert.equal(await getVerdict(bytes, list), 'matches')
     assert.equal(await getVerdict(Buffer.from(bytes).toString('latin1'), list), 'matches')

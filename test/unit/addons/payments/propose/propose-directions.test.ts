@@ -4,8 +4,8 @@ import { writeXlsx } from 'hucre/xlsx'
 import { sumDecimals } from '../../../../../src/addons/payments/cells/money.ts'
 import { parseMappingFile } from '../../../../../src/addons/payments/mapping/mapping-file.ts'
 import { QuestionError } from '../../../../../src/addons/payments/mapping/questions.ts'
-import { type ReadOptions, readPaymentFiles } from '../../../../../src/addons/payments/read-files.ts'
-import { readOutcomes, readTable } from '../../../../helpers/addons/payments/payment-tables.ts'
+import { type ReadOptions } from '../../../../../src/addons/payments/read-files.ts'
+import { readAcceptingText, readOutcomes, readTable } from '../../../../helpers/addons/payments/payment-tables.ts'
 
 const TIME = '2026-11-05T14:05:00Z'
 
@@ -13,7 +13,7 @@ const TIME = '2026-11-05T14:05:00Z'
 async function read(files: Readonly<Record<string, string | Uint8Array>>, options: Partial<ReadOptions> = {}) {
   const inputs = Object.entries(files).map(([name, content]) => ({ name, bytes: Buffer.from(content) }))
   try {
-    const opened = await readPaymentFiles(inputs, { base: 'ETH', nowMs: Date.parse('2026-12-21'), ...options })
+    const opened = await readAcceptingText(inputs, { base: 'ETH', nowMs: Date.parse('2026-12-21'), ...options })
     const payments = opened.flatMap(({ sheets }) => sheets).flatMap((sheet) => sheet.payments)
     return sumDecimals(payments.map(({ amount }) => amount))
   } catch (error) {

@@ -3,35 +3,27 @@ import { describe, it } from 'node:test'
 import { sumDecimals } from '../../../../../src/addons/payments/cells/money.ts'
 import { type Answers, QuestionError } from '../../../../../src/addons/payments/mapping/questions.ts'
 import { readPaymentFiles } from '../../../../../src/addons/payments/read-files.ts'
+import { readQuestions, readTables } from '../../../../helpers/addons/payments/payment-tables.ts'
 import {
+  createTable,
+  listCautions,
+  listUnread,
+  readError,
+  readIgnore,
   readOutcomes,
-  readQuestions,
   readTable,
-  readTables,
   saveMapping,
-} from '../../../../helpers/addons/payments/payment-tables.ts'
-
-/** A table with the amounts 1, 2, 3 and so on, and one more column. */
-const createTable = (header: string, ...cells: readonly string[]) =>
-  [`Date;ETH;${header}`, ...cells.map((cell, index) => `@${(index % 9) + 1};${index + 1};${cell}`)].join('\n')
-
-/** Returns the keys of each column's values, in the order in which the question shows them. */
-async function listUnread(table: string, options?: Parameters<typeof readQuestions>[1]) {
-  const [question, ...others] = await readQuestions(table, options)
-  assert.deepEqual([question?.option, others], ['ignore', []])
-  return question?.unreadColumns?.map(({ values }) => values.flatMap(({ keys }) => keys).join(' | '))
-}
-
-async function listCautions(table: string, options?: Parameters<typeof readTable>[1]) {
-  return (await readTable(table, options))
-    .flatMap(({ sheets }) => sheets.flatMap(({ cautions }) => cautions))
-    .join('\n')
-}
+} from '../../../../helpers/addons/payments/unread-text.ts'
 
 /** Reads a table with a mapping that has one type column, and no field `ignore`. */
 function listCautionsOfOldMapping(header: string, cells: readonly string[], type: object) {
   const table = { time: 'Date', amounts: [{ column: 'ETH' }], types: [{ column: header, ...type }] }
   return listCautions(createTable(header, ...cells), { mapping: JSON.stringify({ version: 1, tables: [table] }) })
+}
+
+/** Returns a different word for each number, such as `Xab`. */
+function createWord(index: number): string {
+  return `X${Array.from(index.toString(26), (digit) => String.fromCharCode(97 + Number.parseInt(digit, 26))).join('')}`
 }
 
 const DIRECTIONS = createTable('Sens', 'Entrée', 'Sortie', 'Entrée')
@@ -47,19 +39,21 @@ describe('an unread column', () => {
     assert.equal(await readOutcomes(table, { ignore: 'Sens,D' }), '1, 2, 3')
   })
 
-  it('raises no question if it differs only in numbers, dates and hashes, or in the names of customers', async () => {
+  it('raises no question if it has nothing but numbers, dates or hashes', async () => {
     for (const cells of [
-      ['Facture 17', 'Facture 180'],
+      ['17', '180'],
+      ['', ''],
+      ['29/11 09:00', '30/11 10:00'],
+      ['Sat, 7 Nov 2026', 'Sun, 8 Nov 2026'],
       ['5 Nov 2026', '2026-12-01 10:00'],
       [`0x${'a'.repeat(64)}`, `0x${'1'.repeat(64)}`],
     ]) {
-      assert.equal(await readOutcomes(createTable('Info', ...cells), { time: 'Date' }), '1, 2')
+      assert.equal(await readOutcomes(createTable('Info', ...cells), { time: 'Date', amount: 'ETH' }), '1, 2')
     }
     assert.equal(await readOutcomes('Date;ETH;EUR\n@1;1;2900\n@2;-2;-5800'), '1, -2')
-    assert.equal(await readOutcomes(createTable('Kunde', 'Anne-Marie', 'Ben Roy')), '1, 2')
   })
 
-  it('raises it for empty cells, zeros, codes, signs, remarks on names, and other headers above names', async () => {
+  it('raises it for any text, and for empty cells, zeros, codes and signs that differ', async () => {
     for (const [header = '', ...cells] of [
       ['Info', '17', ''],
       ['Info', '1', '0'],
@@ -67,9 +61,13 @@ describe('an unread column', () => {
       ['Info', '100%', '0%'],
       ['Info', '3', '4', '3'],
       ['Tutar', '2900', '-5800'],
-      ['Customer', 'Ada', 'Ben (no-show)'],
-      ['Client', 'Anne-Marie', 'Ben - impayé'],
-      ['Customer reply', 'Thanks', 'Never mind'],
+      ['Client', 'Roy', 'Dupont ANNULATION'],
+      ['Info', 'Facture 17', 'Facture 180'],
+      ['Info', 'refusé'],
+      ['Info', '*'],
+      ['Info', 'repris@example.com'],
+      ['Info', 'STORNIERUNG20261214'],
+      ['Info', 'NIL 0'],
     ]) {
       assert.equal(
         (await listUnread(createTable(header, ...cells), { amount: 'ETH' }))?.length,
@@ -79,34 +77,58 @@ describe('an unread column', () => {
     }
   })
 
-  it('includes an amount or an asset with a remark in brackets', async () => {
+  it('includes an amount or an asset with words left over', async () => {
     const amounts = 'Date;Amount\n@1;1 ETH\n@2;2 ETH (impayé)'
-    assert.deepEqual(await listUnread(amounts), ['amount:# eth | amount:# eth (impaye)'])
+    assert.deepEqual(await listUnread(amounts), ['amount:# eth (impaye)'])
     assert.equal(await readOutcomes(amounts, { treat: ['amount:# eth (impaye)=skip'] }), '1, no-payment')
     assert.equal(await readOutcomes(amounts, { ignore: 'Amount' }), '1, 2')
-    assert.equal((await listUnread('Date;Amount;Asset\n@1;1;ETH\n@2;2;ETH (impayé)'))?.length, 1)
+    for (const cells of ['2;ETH (impayé)', '2;ETH (2nd try)', '2;ETH (sent)', '2;ETH-OPEN', '2 ETH;void']) {
+      assert.equal(
+        (await listUnread(`Date;Amount;Asset\n@1;1;ETH\n@2;${cells}`, { amount: 'Amount' }))?.length,
+        1,
+        cells,
+      )
+    }
 
     assert.equal(await readOutcomes('Date;Amount\n@1;1 ETH\n@2;(2 ETH)'), '1, -2')
     assert.equal(await readOutcomes('Date;Amount;Asset\n@1;1;ETH\n@2;2;Ethereum (ETH)'), '1, 2')
   })
 
-  it('includes the headings between payments, whose rows are named by number', async () => {
-    const table = 'Date;ETH\n@1;1\nDépenses\n@2;2\n@3;3'
-    assert.deepEqual(await listUnread(table), ['2 | 4 | 5'])
-    assert.equal(await readOutcomes(table, { row: ['4=out', '5=out'] }), '1, no-amount, -2, -3')
-    assert.equal(await readOutcomes(table, { ignore: 'headings' }), '1, no-amount, 2, 3')
-  })
-
   it('is compared across tables, and only between the rows that count', async () => {
     const tables = [createTable('Sens', 'Entrée'), createTable('Sens', 'Sortie').replace('@1', '@2')]
-    await assert.rejects(readTables(tables), { code: 'open-questions' })
-    assert.equal(await readOutcomes(createTable('Status;Info', 'paid;a', 'failed;b')), '1, no-payment')
+    const [first] = await readTables(tables)
+    assert.deepEqual(first?.mapping.ignore?.['Sens'], ['entree', 'sortie'])
+    assert.equal(await readOutcomes(createTable('Status;Info', 'paid;', 'failed;b')), '1, no-payment')
   })
 
-  it('shows a rare and a repeated word among hundreds of remarks', async () => {
-    const remarks = Array.from({ length: 400 }, (_, index) => `remarque ${String.fromCodePoint(0x4e00 + index)}`)
-    const table = createTable('Note', ...remarks.with(200, 'refusé'), 'impayé', 'impayé')
-    await assert.rejects(readTable(table, { unit: 'ETH' }), { message: /"refusé".*"impayé"/ })
+  it('is shown uncut, however long its cells and its list are', async () => {
+    const long = `${'very '.repeat(400)}late`
+    const remarks = Array.from({ length: 400 }, (_, index) => `remarque ${createWord(index)}`)
+    const { message } = await readError(createTable('Note', long, ...remarks), { unit: 'ETH' })
+    assert.deepEqual(
+      [long, ...remarks].filter((remark) => !message.includes(`"${remark}"`)),
+      [],
+    )
+  })
+
+  it('is shown as its rarest words if it has too many values, with the number of those left out', async () => {
+    const names = Array.from({ length: 1_100 }, (_, index) => `${createWord(index % 50)} ${createWord(index % 51)}`)
+    const table = createTable('Client', ...names.with(900, `${names[900]} repris`))
+    const { questions, message } = await readError(table, { unit: 'ETH' })
+    const { omitted, values = [] } = questions[0]?.unreadColumns?.[0] ?? {}
+    assert.deepEqual([omitted, values[0]?.label, values[0]?.keys], [{ values: 1_100, words: 0 }, '"repris"', ['902']])
+    assert.match(message, /1,100 .*"repris"/)
+  })
+
+  it('shows odd and frequent words even among too many rare ones', async () => {
+    const names = Array.from(
+      { length: 1_100 },
+      (_, index) => `${createWord(index)} ${index % 9 === 0 ? 'Retour' : 'Roy'}`,
+    )
+    const { questions } = await readError(createTable('Client', ...names, 'Roy ANNULATION'), { unit: 'ETH' })
+    const { omitted, values = [] } = questions[0]?.unreadColumns?.[0] ?? {}
+    const labels = values.map(({ label }) => label)
+    assert.deepEqual([omitted?.words, labels[0], labels.includes('"Retour"')], [103, '"ANNULATION"', true])
   })
 
   it("doesn't pass a terminal's escape characters on, and can still be ignored", async () => {
@@ -140,25 +162,32 @@ describe('naming a value of an unread column', () => {
     ],
     [createTable('Info', 'x', ''), { treat: ['info:empty=skip'] }, '1, no-payment'],
     [createTable('Info', 'Other', 'Shop'), { treat: ['info:the word other=skip'] }, 'no-payment, 2'],
+    [createTable('Client', 'Ada', ''), { treat: ['client:empty=skip'] }, '1, no-payment'],
     [createTable('Client', 'Ada', 'Ben (no-show)'), { treat: ['client:(no-show)=skip'] }, '1, no-payment'],
   ]
   for (const [table, answers, outcomes] of cases) {
     it(`makes it count with ${JSON.stringify(answers)}, also in a saved mapping`, async () => {
-      assert.equal(await readOutcomes(table, answers), outcomes)
-      assert.equal(await readOutcomes(table, { mapping: await saveMapping(table, answers) }), outcomes)
+      const options = { ...answers, showsText: false }
+      assert.equal(await readOutcomes(table, options), outcomes)
+      const mapping = await saveMapping(table, options)
+      assert.equal(await readOutcomes(table, { mapping, showsText: false }), outcomes)
     })
   }
 
   it("leaves the column's other values to be asked about", async () => {
     const table = createTable('Sens', 'Entrée', 'Sortie', 'Impayé')
     assert.deepEqual(await listUnread(table, { sent: 'sortie' }), ['sens:entree | sens:impaye'])
-    assert.equal(await readOutcomes(table, { sent: 'sortie', treat: ['impayé=skip'] }), '1, -2, no-payment')
+    assert.deepEqual(await listUnread(table, { sent: 'sortie,entrée' }), ['sens:impaye'])
+    assert.equal(
+      await readOutcomes(table, { sent: 'sortie', treat: ['impayé=skip'], ignore: 'Sens' }),
+      '1, -2, no-payment',
+    )
   })
 
   it("needs the column's name if two columns have the value", async () => {
     const table = createTable('Livré;Réglé', 'si;no', 'no;si')
     await assert.rejects(readTable(table, { treat: ['no=skip'] }), { code: 'unusable-input', message: /livre:no/ })
-    assert.equal(await readOutcomes(table, { treat: ['réglé:no=skip'] }), 'no-payment, 2')
+    assert.equal(await readOutcomes(table, { treat: ['réglé:no=skip'], ignore: 'Livré,Réglé' }), 'no-payment, 2')
   })
 
   it("reaches its table although only another one has asked, and doesn't touch a table that has the value by chance", async () => {
@@ -171,7 +200,7 @@ describe('naming a value of an unread column', () => {
       return sumDecimals(sheets.flatMap(({ payments }) => payments.map(({ amount }) => amount)))
     }
     assert.equal(await getTotal(createTable('Stav', 'zrušeno', 'zaplaceno'), { types: 'completed,zaplaceno' }), '3')
-    const answers = { treat: ['completed=out'], types: 'completed', ignore: 'Info' }
+    const answers = { treat: ['completed=out'], types: 'completed', ignore: 'Info,titles-and-sheets' }
     assert.equal(await getTotal(createTable('Info', 'completed', 'Ada', 'Ben'), answers), '5')
   })
 })
@@ -200,14 +229,62 @@ describe('a saved answer', () => {
     assert.deepEqual(await listUnread(createTable('Info', '3', '5'), { mapping }), ['info:5'])
   })
 
-  it('covers any value in a column of free text, except for known words', async () => {
-    const mapping = await saveMapping(createTable('Info', 'Logo', 'Flyer', 'Poster'), { ignore: 'Info' })
-    assert.equal(await readOutcomes(createTable('Info', 'Banner', 'Icons'), { mapping }), '1, 2')
-    assert.equal((await readQuestions(createTable('Info', 'Banner', 'canceled'), { mapping }))[0]?.option, 'types')
+  it('has the accepted values, however rarely they repeat, and also a single one', async () => {
+    for (const statuses of [['validé', 'livré', 'expédié', 'validé'], ['validé']]) {
+      const mapping = await saveMapping(createTable('État', ...statuses), { ignore: 'État' })
+      assert.equal(await readOutcomes(createTable('État', 'validé'), { mapping }), '1')
+      assert.deepEqual(await listUnread(createTable('État', 'refusé'), { mapping }), ['etat:refuse'])
+    }
+  })
+
+  it('has at most 20 values of a column, and never "any"', async () => {
+    const words = Array.from({ length: 21 }, (_, index) => createWord(index))
+    const options = { unit: 'ETH', ignore: 'Info' }
+    const full = await saveMapping(createTable('Info', ...words.slice(1)), options)
+    assert.equal(readIgnore(full)['Info']?.length, 20)
+    assert.deepEqual(await saveMapping(createTable('Info', 'Extra'), { ...options, mapping: full }), full)
+
+    const mapping = await saveMapping(createTable('Info', ...words), options)
+    assert.equal(readIgnore(mapping)['Info'], undefined)
+    assert.equal((await listUnread(createTable('Info', ...words), { mapping }))?.length, 1)
+  })
+
+  it('has no names, which --ignore has to cover each month', async () => {
+    for (const [header = '', ...names] of [
+      ['Customer', 'Ada', 'Ada'],
+      ['Last name', 'Lovelace'],
+      ['Ospite', 'Sara Conti', 'Luca Greco'],
+      ['Contact', 'ada@example.com'],
+    ]) {
+      const table = createTable(header, ...names)
+      const mapping = await saveMapping(table, { ignore: header })
+      assert.equal(readIgnore(mapping)[header], undefined, header)
+      assert.equal((await listUnread(table, { mapping }))?.length, 1)
+      assert.match(await readOutcomes(table, { mapping, ignore: header }), /^1/)
+    }
+    const labels = await saveMapping(createTable('Method', 'Gift Card', 'Gift Card'), { ignore: 'Method' })
+    assert.deepEqual(readIgnore(labels)['Method'], ['gift card'])
+  })
+
+  it('covers another month, but not the word "out"', async () => {
+    const mapping = await saveMapping(createTable('Info', 'Rent November'), { ignore: 'Info' })
+    assert.equal(await readOutcomes(createTable('Info', 'Rent December'), { mapping }), '1')
+    assert.equal((await listUnread(createTable('Info', 'Rent out'), { mapping }))?.length, 1)
+  })
+
+  it('notices that the only row no longer has the number that all rows had', async () => {
+    const mapping = await saveMapping(createTable('Info', '1', '1'), { amount: 'ETH' })
+    assert.deepEqual(await listUnread(createTable('Info', '0'), { mapping }), ['info:0'])
+  })
+
+  it('may be "any" if the user writes that', async () => {
+    const mapping = (await saveMapping('Date;ETH;Client\n@1;1;')).replace(/"Client": \[[^\]]*\]/, '"Client": "any"')
+    assert.equal(await readOutcomes(createTable('Client', 'Ada'), { mapping }), '1')
+    assert.equal(await listCautions(createTable('Client', 'Ada'), { mapping, sent: 'none' }), '')
   })
 
   it('that names a value asks about a new one, and can be extended', async () => {
-    const mapping = await saveMapping(DIRECTIONS, { sent: 'sortie' })
+    const mapping = await saveMapping(DIRECTIONS, { sent: 'sortie', ignore: 'Sens' })
     const december = createTable('Sens', 'Sortie', 'Impayé')
     assert.deepEqual(await listUnread(december, { mapping }), ['sens:impaye'])
     assert.equal(await readOutcomes(december, { mapping, treat: ['impayé=skip'] }), '-1, no-payment')
@@ -223,6 +300,60 @@ describe('a saved answer', () => {
     const mapping = JSON.stringify({ version: 1, tables: [{ time: 'Date', amounts: [{ column: 'ETH' }] }] })
     assert.equal(await readOutcomes(DIRECTIONS, { mapping }), '1, 2, 3')
     assert.match(await listCautions(DIRECTIONS, { mapping }), /"Sens"/)
+  })
+})
+
+const createMapping = (ignore: object, ...types: readonly object[]) =>
+  JSON.stringify({ version: 1, tables: [{ time: 'Date', amounts: [{ column: 'ETH' }], types, ignore }] })
+
+const skipping = (column: string, value: string) => ({
+  column,
+  read: 'listed',
+  values: { [value]: 'skip', other: 'as signed' },
+})
+
+describe('a mapping of release 3.0.0', () => {
+  it('keeps its total, and shows the text that it exempted in a note', async () => {
+    for (const [table, ignore, shown] of [
+      [createTable('Client', 'Roy', 'Dupont ANNULATION'), {}, /ANNULATION/],
+      [createTable('Info', 'refusé', 'refusé'), {}, /refusé/],
+      [createTable('Info', 'Logo', 'refusé'), { Info: 'any' }, /refusé/],
+      [createTable('Info', '17', 'ada@example.com'), { Info: ['#'] }, /ada@/],
+      ['Date;ETH\n@1;1\n2026-11-02 10:15Z (annulé);2', {}, /annulé/],
+    ] as const) {
+      assert.equal(await readOutcomes(table, { mapping: createMapping(ignore) }), '1, 2')
+      assert.match(await listCautions(table, { mapping: createMapping(ignore) }), shown)
+    }
+  })
+
+  it('still raises the questions that it raised then', async () => {
+    for (const [table, ignore] of [
+      [createTable('Info', 'Logo', 'refusé'), {}],
+      [createTable('Info', 'refusé'), { Info: ['logo'] }],
+      [createTable('Client', 'Ada', 'Ben (no-show)'), {}],
+      ['Date;ETH\n@1;1\nDépenses\n@2;2', {}],
+      ['Date;ETH\n@1;1 ETH\n@2;2 ETH (impayé)', {}],
+    ] as const) {
+      assert.equal((await listUnread(table, { mapping: createMapping(ignore) }))?.length, 1, table)
+    }
+  })
+
+  it('raises the question if it has "any" for a column of statuses', async () => {
+    const mapping = createMapping({ État: 'any' }, skipping('État', 'refuse'))
+    assert.deepEqual(await listUnread(createTable('État', 'refusé', 'impayé'), { mapping }), ['etat:impaye'])
+  })
+
+  it('still finds the values that it lists', async () => {
+    const mapping = createMapping({ Info: ['logo'] }, skipping('Info', 'repris par #'))
+    const table = createTable('Info', 'Logo', 'Repris par ada@example.com')
+    assert.equal(await readOutcomes(table, { mapping }), '1, no-payment')
+  })
+
+  it('loses its "any" when it is saved again', async () => {
+    const table = createTable('Info', 'Logo', 'Flyer')
+    const mapping = await saveMapping(table, { mapping: createMapping({ Info: 'any' }) })
+    assert.equal(readIgnore(mapping)['Info'], undefined)
+    assert.equal((await listUnread(table, { mapping }))?.length, 1)
   })
 })
 
@@ -248,6 +379,26 @@ describe('a known word', () => {
     for (const cell of ['pending', 'FAUX']) {
       assert.equal((await readQuestions(createTable('Paid', 'yes', 'yes', cell)))[0]?.option, 'types', cell)
     }
+  })
+
+  it('skips no row from a column of free text, where it may be a product', async () => {
+    for (const products of [
+      ['Lager', 'Stout', 'Draft'],
+      ['Draft', 'Draft', 'Stout'],
+    ]) {
+      const table = createTable('Product', ...products)
+      assert.equal((await readQuestions(table))[0]?.option, 'types')
+      assert.equal(await readOutcomes(table, { types: 'draft,other', ignore: 'Product' }), '1, 2, 3')
+    }
+  })
+
+  it("doesn't hide the rest of its cell", async () => {
+    const table = createTable('Note', 'refund', 'refund was stopped', 'Logo')
+    assert.deepEqual(await listUnread(table, { treat: ['refund=out'] }), ['note:logo | note:refund was stopped'])
+  })
+
+  it('is needed for a type that all rows share', async () => {
+    assert.equal((await readQuestions(createTable('Type', 'Sortie', 'Sortie')))[0]?.option, 'types')
   })
 
   it('decides nothing if it is only a part of a cell or a header', async () => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type AddedCell, type Spreadsheet, formatCell } from '../../../../../../src/addons/payments/files/grid.ts'
 import { openSpreadsheet } from '../../../../../../src/addons/payments/files/open-spreadsheet.ts'
+import { applyEdits } from '../../../../../../src/addons/payments/files/xlsx/xml.ts'
 import {
   NAMESPACE,
   type Parts,
@@ -269,5 +270,87 @@ describe('the cells of a workbook', () => {
     const rows = createTextRow('a') + createTextRow('b').replace('<row>', '<row hidden="1">')
     const [grid] = (await open(await packParts(createParts(createSheetXml(rows))))).grids
     assert.deepEqual([grid?.findRemovalReason?.(0, 0), grid?.findRemovalReason?.(1, 0)], [undefined, 'hidden'])
+  })
+})
+
+/** Its styles 1 to 4 are a time, a struck-out font, a currency and an accounting format with a second unit. */
+const STYLES = `<styleSheet><numFmts><numFmt numFmtId="164" formatCode="[$$-409]0.00"/>
+  <numFmt numFmtId="165" formatCode="_$0.00*x &quot;ETH&quot;;0.00 &quot;BTC&quot;"/></numFmts><fonts><font/><font><strike/></font></fonts>
+  <cellXfs><xf/><xf numFmtId="22"/><xf fontId="1" applyFont="1"/><xf numFmtId="164"/><xf numFmtId="165"/></cellXfs></styleSheet>`
+
+async function readGrid(cells: string, otherParts: Parts = {}) {
+  const parts = createParts(createSheetXml(`<row>${cells}</row>`), { [STYLES_PATH]: STYLES, ...otherParts })
+  return (await open(await packParts(parts))).grids[0] ?? assert.fail()
+}
+
+describe('a cell of a workbook', () => {
+  it('has the unit that its format shows for positive numbers', async () => {
+    const { rows, findFormat } = await readGrid('<c s="3"><v>2</v></c><c s="4"><v>3</v></c><c><v>4</v></c>')
+    assert.deepEqual([rows[0]?.map(formatCell), findFormat?.(0, 0)], [['$ 2', 'ETH 3', '4'], '[$$-409]0.00'])
+  })
+
+  it('has its time rounded to the second that a spreadsheet shows, and its text without invisible characters', async () => {
+    const { rows } = await readGrid(
+      '<c s="1"><v>46331.499999</v></c><c t="inlineStr"><is><t> pa&#8203;id </t></is></c>',
+    )
+    assert.deepEqual(rows[0]?.map(formatCell), ['2026-11-05 12:00:00', 'paid'])
+  })
+
+  it('has the result of a simple formula, but never a guess', async () => {
+    const formulas = ['-A1/2+3*$A$1', 'A1/0', 'B9+1', 'A1*', 'SUM(A1)']
+    const { rows } = await readGrid(`<c><v>4</v></c>${formulas.map((formula) => `<c><f>${formula}</f></c>`).join('')}`)
+    assert.deepEqual(rows[0], [4, 10, ...formulas.slice(1).map((formula) => `=${formula}`)])
+  })
+
+  it('is recognized as struck out, and its sheet as hidden in either way', async () => {
+    for (const state of ['hidden', 'veryHidden']) {
+      const workbook = createWorkbookXml(['Sales']).replace('<sheet ', `<sheet state="${state}" `)
+      const grid = await readGrid('<c s="2"><v>1</v></c>', { 'xl/workbook.xml': workbook })
+      assert.deepEqual([grid.isHidden, grid.findRemovalReason?.(0, 0)], [true, 'struck out'])
+    }
+  })
+
+  it('is repeated in a merged range if it is a date, but not if it is an amount', async () => {
+    const rows = createTextRow('20261105', '2 ETH', 'a') + createTextRow('', '', 'b')
+    const after = '<mergeCells><mergeCell ref="A1:A2"/><mergeCell ref="B1:B2"/></mergeCells>'
+    const merged = await readRows(createParts(createSheetXml(rows, { after })))
+    assert.deepEqual(merged?.[1]?.map(formatCell), ['20261105', '', 'b'])
+  })
+
+  it('is not read if it only has a format, far beyond the content', async () => {
+    const far = '<row r="1500"><c r="BZ1500" s="1"/></row>'
+    const rows = (await readRows(createParts(createSheetXml(ROW + far)))) ?? []
+    assert.ok(rows.length <= 1_001 && rows.every((cells) => cells.length <= 21))
+  })
+
+  it('is found although a macro has left a tab without a sheet', async () => {
+    const workbook = createWorkbookXml(['Sales']).replace(
+      '<sheets>',
+      '<sheets><sheet name="Macro" sheetId="7" r:id=""/>',
+    )
+    assert.deepEqual((await readGrid('<c><v>1</v></c>', { 'xl/workbook.xml': workbook })).rows, [[1]])
+  })
+
+  it('makes its workbook unreadable if its address is malformed', async () => {
+    await assert.rejects(readGrid('<c r="1A"><v>1</v></c>'), UNREADABLE)
+  })
+})
+
+describe('the XML of a sheet', () => {
+  it('is not edited in two places that overlap', () => {
+    const edit = { start: 0, end: 2, text: '' }
+    assert.throws(() => applyEdits('<a/>', [edit, { ...edit, start: 1 }]), /overlap/)
+  })
+
+  it('gets no columns if it has no list of rows', async () => {
+    await assert.rejects(writeCopy(createParts(`<worksheet xmlns="${NAMESPACE}"/>`)), { message: /list of rows/ })
+  })
+
+  it('keeps one list of column formats, and no added column gets narrower or very wide', async () => {
+    const before = '<cols><col min="1" max="1" width="7"/></cols><cols><col min="2" max="2" width="40"/></cols>'
+    const { sheet } = await writeCopy(createParts(createSheetXml(ROW, { before })), [
+      [{ text: 'a' }, { text: 'b'.repeat(99) }],
+    ])
+    assert.deepEqual(sheet.match(/<cols>|(?<=width=")\d+/g), ['<cols>', '7', '40', '50'])
   })
 })
