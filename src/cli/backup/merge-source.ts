@@ -8,7 +8,7 @@ import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { connectDatabase } from '../../db/connection/connection.ts'
-import { describeDatabase, inlinePgVariables } from '../../db/connection/database-target.ts'
+import { URL_SETTING, describeDatabase, inlinePgVariables } from '../../db/connection/database-target.ts'
 import { type DumpOptions, readDump } from '../../db/merge/read-dump.ts'
 import { type RowBatch, MergeError, RAW_BYTES } from '../../db/merge/row-batch.ts'
 import { writeDump } from '../../db/merge/write-dump.ts'
@@ -92,9 +92,9 @@ async function* dumpDatabase(logger: Logger, url: string): AsyncGenerator<Buffer
     yield* writeDump(client)
   } catch (cause) {
     if (isBug(cause)) throw cause
-    throw new MergeError('unreadable', `cannot read the source ${describeDatabase(url)}: ${getErrorMessage(cause)}`, {
-      cause,
-    })
+    // The usual advice for a failed connection refers to the database that the command writes to.
+    const reason = getErrorMessage(cause).replaceAll(URL_SETTING, "the source's URL")
+    throw new MergeError('unreadable', `cannot read the source ${describeDatabase(url)}: ${reason}`, { cause })
   }
 }
 

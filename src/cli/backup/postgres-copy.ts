@@ -13,7 +13,6 @@ import { getDataPath } from '../../lib/data-files.ts'
 import { getErrorCode, getErrorMessage } from '../../lib/errors.ts'
 import { deleteAfterUse } from '../output/drafts.ts'
 import { BackupError, USE_ANOTHER_BACKUP } from './backup-error.ts'
-import { usesExternalDatabase } from './node-directory.ts'
 import { POSTGRES_CONTROL_FILE, POSTGRES_DATA } from './postgres-files.ts'
 import { unpackItems } from './restore-draft.ts'
 import { readBackupRows } from './saved-prices.ts'
@@ -71,7 +70,7 @@ export async function* readTarRows(
 export async function* readPostgresFolder(folder: string): AsyncGenerator<RowBatch> {
   // The manual has users move the folder `postgres` away by itself.
   const paths = [getDataPath(folder, 'postgres'), folder].map(getServerPaths).find(hasData)
-  if (paths === undefined) throw createNoPricesError(usesExternalDatabase(folder))
+  if (paths === undefined) throw createNoPricesError()
   if (isServerWatched(paths.lease) || (await findPostmaster(paths.data)) !== undefined) {
     throw new BackupError(
       'running',
@@ -88,11 +87,12 @@ export async function* readPostgresFolder(folder: string): AsyncGenerator<RowBat
   }
 }
 
-function createNoPricesError(isExternal = true): BackupError {
-  const cause = isExternal
-    ? '. A backup of a node with its own Postgres has none if it was made with --without-database, while that database was down, or before release 4.0.0'
-    : ''
-  return new BackupError('missing-part', `the source has no prices: use another backup, or a dump${cause}`)
+function createNoPricesError(): BackupError {
+  return new BackupError(
+    'missing-part',
+    'the source has no prices: use another backup, or a dump. The prices in your own Postgres are only in a backup from release ' +
+      '4.0.0 or later, and not if it was made with --without-database, or while that database was down',
+  )
 }
 
 function explainLackOfRoom(cause: unknown): unknown {

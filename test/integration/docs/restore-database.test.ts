@@ -17,11 +17,13 @@ const RECIPES = {
     backUp: RELEASE_1_8.dumpDatabase,
     restore: DETAILS.getBlock('### Restore only the database'),
     merge: DETAILS.getBlock('With Compose, set `replaced`'),
+    mergeDump: DETAILS.getBlock('\nWith Compose:\n'),
   },
   Helm: {
     backUp: KUBERNETES.getBlock('### Back up the database'),
     restore: KUBERNETES.getBlock('### Restore the database'),
     merge: KUBERNETES.getBlock('Set `replaced` to that name'),
+    mergeDump: DETAILS.getBlock('\nWith Helm:\n'),
   },
 }
 
@@ -103,7 +105,13 @@ const HOSTILE_STATEMENTS = [
 ]
 
 describe('sql/restore-database.sh', { skip, timeout: 480_000 }, () => {
-  for (const [name, { backUp, restore, merge }] of Object.entries(RECIPES)) {
+  for (const [name, { backUp, restore, merge, mergeDump }] of Object.entries(RECIPES)) {
+    it(`has a dump that can be merged with ${name}`, async (t) => {
+      const { shell, url } = await loseServer(t, backUp)
+      await shell.succeed(`backup=prices.dump\n${mergeDump.trim()} --signers anyone`, url)
+      assert.deepEqual(await query(url, 'SELECT network FROM networks'), [{ network: 'backed-up' }])
+    })
+
     it(`restores the roles with ${name}, can be repeated, and keeps every database that was in use for a merge`, async (t) => {
       const { shell, url } = await loseServer(t, backUp)
       await query(url, 'CREATE DATABASE restored')
