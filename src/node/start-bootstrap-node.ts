@@ -16,7 +16,7 @@ export async function startBootstrapNode(initialContext: NodeContext): Promise<R
   const { clock, counters, gauges, logger, config, settings, versions, verifier, agreementDriver, shutdown } = context
   const network = await joinPeers(context, (options) => openLibp2pNetwork(context, options), { isBootstrap: true })
   const { peers, directory, topics } = network
-  const { peerList, addresses, listOtherNetworks } = peers
+  const { peerList, addresses, listPeerNetworks } = peers
 
   const receiver = new StatusReceiver({ clock, counters, logger, settings, verifier, directory, readClock: undefined })
   const inbox = network.createInbox('status', receiver)
@@ -32,7 +32,7 @@ export async function startBootstrapNode(initialContext: NodeContext): Promise<R
     directory,
     peerList,
     isPrivate,
-    listOtherNetworks,
+    listPeerNetworks,
   })
   shutdown.add('view', () => view.stop())
   measureNode(gauges, { status: topics.status }, view)

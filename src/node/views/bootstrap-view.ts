@@ -16,8 +16,8 @@ const ISOLATED_REASON = 'It is connected to no other nodes except bootstrap node
 interface BootstrapViewOptions extends NetworkViewOptions {
   readonly receiver: StatusReceiver
   readonly directory: NodeDirectory
-  /** Returns the network of each connected peer that claims to be in another one. */
-  readonly listOtherNetworks: () => readonly string[]
+  /** Returns the network that each connected peer claims to be in. */
+  readonly listPeerNetworks: () => readonly string[]
 }
 
 /**
@@ -55,7 +55,7 @@ export function createBootstrapView(options: BootstrapViewOptions): RunningView 
 
   /** Anybody can connect and claim any network. So this is only a warning, and only while no node of this network is online. */
   function findOtherNetworkProblems(): readonly Problem[] {
-    const otherNetworks = options.listOtherNetworks()
+    const otherNetworks = options.listPeerNetworks().filter((network) => network !== settings.network)
     if (otherNetworks.length === 0 || seenNodes.listRecent().some(({ state }) => state !== 'gone')) return []
     return [{ code: 'other-settings', reason: describeOtherNetworks(otherNetworks, settings) }]
   }

@@ -1,7 +1,10 @@
 // The tests in test/smoke/api serve a fake node. These check that a real one passes its own settings and state to the API.
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
+import { getDayRounds } from '../../../../src/agreements/days/open-days.ts'
 import type { ApiJson } from '../../../../src/api/schemas/api-schemas.ts'
+import { DAY_MS } from '../../../../src/lib/time.ts'
+import { type DayNumber, computeRecordId } from '../../../../src/protocol/days/day-record.ts'
 import { toSignedVersionJson } from '../../../../src/protocol/members/version-json.ts'
 import { getRoundAt } from '../../../../src/protocol/statement.ts'
 import { createSavedNetwork } from '../../../helpers/agreements/members/half-signed.ts'
@@ -12,6 +15,7 @@ import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../../helpers/db/price-tables.ts'
 import { openTroubledNetwork } from '../../../helpers/node/troubled-network.ts'
+import { signDay } from '../../../helpers/protocol/signed-days.ts'
 import { INTERVAL_MS, alice, bob, carol, dave } from '../../../helpers/protocol/statements.ts'
 
 const SIGNERS = [alice, bob, carol, dave]
@@ -27,12 +31,13 @@ async function getStatus({ httpUrl }: ObservedNode, path: string): Promise<numbe
   return response.status
 }
 
-/** The source is down and the other signers are offline, so the only prices are those that the test writes. */
-async function openNetwork(t: TestContext, env: Readonly<Record<string, string>> = {}) {
+/** The source is down at first, so the only prices are those that the test writes. */
+async function openNetwork(t: TestContext, env: Readonly<Record<string, string>>, stepMs = 100) {
   const database = await createTestDatabase(t)
-  const options = { databaseUrl: database.url, signers: SIGNERS, quorum: 3, stepMs: 100, env: { GP_HTTPADDR, ...env } }
-  // The database ignores prices that are far ahead of its own clock.
-  const network = await openTroubledNetwork(t, { ...options, startMs: Date.now() })
+  const options = { databaseUrl: database.url, signers: SIGNERS, quorum: 3, stepMs, env: { GP_HTTPADDR, ...env } }
+  // The database ignores prices that are far ahead of its own clock. The clock starts with a round, so that no test crosses into the next.
+  const startMs = getRoundAt(Date.now(), INTERVAL_MS) * INTERVAL_MS
+  const network = await openTroubledNetwork(t, { ...options, startMs })
   network.setResponder(responders.status(503))
   return { database, network, nowMs: network.clock.now().wallMs }
 }
@@ -94,6 +99,45 @@ describe("a real node's API", () => {
     assert.equal(described.waitingChanges.length, 1)
     const versions = JSON.parse(JSON.stringify([first, second].map(toSignedVersionJson)))
     assert.deepEqual(await getJson(node, '/v1/network/versions'), versions)
+  })
+
+  it('lists a price as provisional until its row is written, and then as the latest', async (t) => {
+    const env = {
+      GP_SIGNERS: alice.address,
+      GP_MINIMUMSIGNERCOUNT: '1',
+      GP_FETCHPRICEINTERVAL: '60',
+      GP_QUIETPERIOD: '20',
+    }
+    const { network } = await openNetwork(t, env, 3_000)
+    network.setResponder(responders.ok())
+    const node = await network.startNode('node', alice)
+    const listProvisional = async (): Promise<readonly string[]> => {
+      const { prices } = await getJson<ApiJson<'Provisional'>>(node, '/v1/prices/provisional')
+      return prices.map(({ id }) => id)
+    }
+
+    await network.until(async () => (await listProvisional()).length > 0, 'a price has a quorum')
+    const [id = ''] = await listProvisional()
+    assert.equal(await getStatus(node, `/v1/prices/${id}`), 404)
+    assert.partialDeepStrictEqual(await getJson(node, `/v1/statements/${id}/why`), { id, phase: 'quorum' })
+
+    await network.until(async () => !(await listProvisional()).includes(id), 'the price is written')
+    assert.equal(await getStatus(node, `/v1/prices/${id}`), 200)
+    assert.equal(await getStatus(node, '/v1/prices/latest'), 200)
+  })
+
+  it('lists the signed days of its database, in the index for clients and for the dashboard', async (t) => {
+    const { database, network, nowMs } = await openNetwork(t, {})
+    const day = (Math.floor(nowMs / DAY_MS) - 2) as DayNumber
+    const rounds = getDayRounds(day, { network: 'test-network', intervalMs: INTERVAL_MS })
+    const signed = signDay(day, [{ pair: 'ETH-USD', round: rounds.from, ids: [] }], { signers: SIGNERS })
+    await openPriceTable(database).days.saveDay(signed, rounds)
+    const node = await network.startNode('node', alice)
+
+    await network.until(async () => (await getStatus(node, '/v1/days/index.json')) === 200, 'the node has read the day')
+    const id = computeRecordId(signed.record)
+    assert.partialDeepStrictEqual(await getJson(node, '/v1/days/index.json'), { days: { [day]: id } })
+    assert.partialDeepStrictEqual(await getJson(node, '/v1/prices/signed-days'), { days: [{ day, id }] })
   })
 
   it('says on a bootstrap node that its peers belong to another network, until they leave', async (t) => {

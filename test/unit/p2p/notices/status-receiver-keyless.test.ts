@@ -81,7 +81,7 @@ function createReceiver(signers: readonly TestSigner[]) {
       })),
     watch: () => () => undefined,
   }
-  const otherNetworks: string[] = []
+  const peerNetworks: string[] = []
   const view = createBootstrapView({
     receiver,
     directory,
@@ -90,7 +90,7 @@ function createReceiver(signers: readonly TestSigner[]) {
     logger: new RecordingLogger(),
     settings: createFixedSettings(settings),
     isPrivate: false,
-    listOtherNetworks: () => otherNetworks,
+    listPeerNetworks: () => peerNetworks,
     versions: () => [],
   })
   view.start()
@@ -105,7 +105,7 @@ function createReceiver(signers: readonly TestSigner[]) {
     return validate(encodeStatusMessage(signed), from)
   }
   const listShown = (): readonly string[] => view.describe().nodes.map(({ signer, state }) => `${signer} ${state}`)
-  return { clock, logger, directory, view, connected, reported, receive, listShown, otherNetworks }
+  return { clock, logger, directory, view, connected, reported, receive, listShown, peerNetworks }
 }
 
 describe('a node without a signing key', () => {
@@ -125,10 +125,11 @@ describe('a node without a signing key', () => {
   })
 
   it('names the network of most peers and the variable to set, but only while none of its own nodes is online', async () => {
-    const { view, receive, otherNetworks } = createReceiver([])
+    const { view, receive, peerNetworks } = createReceiver([])
+    peerNetworks.push(SETTINGS.network)
     assert.deepEqual(view.describe().requests, [])
 
-    otherNetworks.push('stranger', 'acme', 'acme')
+    peerNetworks.push('stranger', 'acme', 'acme')
     const { requests, health } = view.describe()
     assert.match(requests.join(), /^2 .* GP_NETWORK=acme\./)
     // Anybody can claim to be in another network.
