@@ -308,6 +308,9 @@ describe('merging a backup with the commands from the manual', { skip, timeout: 
     await succeed(BACK_UP, original.url)
     await succeed(MERGE, pooledUrl)
     assert.deepEqual(await readTables(restored), await readTables(original))
+    const copy = await createTestDatabase(t)
+    await succeed(MERGE.replace('prices.dump', pooledUrl), copy.url)
+    assert.deepEqual(await readTables(copy), await readTables(original))
 
     const changedSettings = "SELECT name FROM pg_settings WHERE source = 'session' AND name <> 'application_name'"
     const { stdout, stderr } = await run(
