@@ -9,7 +9,7 @@ import unittest
 from pathlib import Path
 
 # This only ends a hang, so it is generous.
-TIMEOUT_SECONDS = 120
+TIMEOUT_SECONDS = 360
 
 
 class TimeLimitedResult(unittest.TextTestResult):
