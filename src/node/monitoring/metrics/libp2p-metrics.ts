@@ -46,7 +46,7 @@ interface AvgMinMax {
 
 /** Creates a metric that summarizes a list of values in three gauges. */
 function createAvgMinMax(registry: Registry, config: GaugeConfiguration<string>): AvgMinMax {
-  const createGauge = (suffix: string): Gauge =>
+  const createGauge = (suffix: string): Gauge<string> =>
     new Gauge({ ...config, registers: [registry], name: `${config.name}_${suffix}` })
   const average = createGauge('avg')
   const minimum = createGauge('min')

@@ -21,8 +21,8 @@ type GaugeReader = () => number | readonly GaugeReading[] | undefined
 /** Creates all metrics in {@link METRICS}. */
 export function createMetrics({ logger }: Pick<Components, 'logger'>): Metrics {
   const registry = new Registry()
-  const counters = new Map<string, Counter>()
-  const histograms = new Map<string, Histogram>()
+  const counters = new Map<string, Counter<string>>()
+  const histograms = new Map<string, Histogram<string>>()
   const readers = new Map<string, GaugeReader>()
   const seriesByMetric = new Map<string, Set<string>>()
 
@@ -33,7 +33,7 @@ export function createMetrics({ logger }: Pick<Components, 'logger'>): Metrics {
     } else if (kind === 'histogram') {
       histograms.set(name, new Histogram({ ...config, buckets: [...buckets] }))
     } else {
-      const gauge: Gauge = new Gauge({ ...config, collect: () => collectGauge(name, gauge) })
+      const gauge: Gauge<string> = new Gauge({ ...config, collect: () => collectGauge(name, gauge) })
     }
   }
 
@@ -46,7 +46,7 @@ export function createMetrics({ logger }: Pick<Components, 'logger'>): Metrics {
     return Object.fromEntries(Object.keys(labels).map((label) => [label, OVERFLOW_LABEL_VALUE]))
   }
 
-  function collectGauge(name: string, gauge: Gauge): void {
+  function collectGauge(name: string, gauge: Gauge<string>): void {
     gauge.reset()
     // `reset` sets a gauge without labels to 0, which would look like a real reading.
     gauge.remove({})
