@@ -7,11 +7,12 @@ import { findTimeRemark } from '../cells/time-remarks.ts'
 import { HEADERS, normalizeText } from '../cells/vocabulary.ts'
 import type { Column } from '../files/columns.ts'
 
-export const EMAIL = /[^\s@]{1,64}@\S+/
 const UUID = String.raw`[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}`
 /** A hash or an address. Unless it is hexadecimal, it must be longer than a word with a number, like `STORNO20261214`. */
 const HASH = String.raw`0x[\da-f]+|\b(?=[a-z]{0,64}\d)(?:[a-z\d]{26,}|[\da-f]{16,}\b)`
 const IDENTIFIERS = new RegExp([UUID, HASH].join('|'), 'gi')
+/** Matches the commonest kind of cell that never repeats, for which the other tests would be a waste of time. */
+const PLAIN_HASH = /^0x[\da-f]+$/i
 const NUMBERS = /\d+(?:[.,]\d+)*/g
 /** Matches a zero, also with a currency or a percent sign. */
 const ZERO = /^(?:(?:\p{Sc}|[A-Z]{3}) ?)?0+(?:[.,]0+)?(?: ?(?:[\p{Sc}%]|[A-Z]{3}))?$/u
@@ -20,6 +21,7 @@ const DATA_SHAPE = /^[#\d\s.:/'()%+\p{Sc}-]*$/u
 
 /** Replaces dates, hashes and numbers with `#`. A zero stays, because it often stands for "no". */
 export function getShape(text: string): string {
+  if (PLAIN_HASH.test(text)) return '#'
   if (ZERO.test(text) && (text.match(/[A-Z]+/g) ?? []).every(isCurrency)) return '0'
   if (isWrittenDate(text)) return toShape(`# ${findTimeRemark(text)}`)
   return toShape(text.replace(IDENTIFIERS, '#'))
@@ -42,7 +44,7 @@ function toShape(text: string): string {
 }
 
 const FORMER_IDENTIFIERS = new RegExp(
-  [EMAIL.source, UUID, String.raw`0x[\da-f]+|\b(?=[a-z]{0,64}\d)[a-z\d]{16,}`].join('|'),
+  [String.raw`[^\s@]{1,64}@\S+`, UUID, String.raw`0x[\da-f]+|\b(?=[a-z]{0,64}\d)[a-z\d]{16,}`].join('|'),
   'gi',
 )
 /** Matches the end of a cell, from a bracket or from a dash between spaces. */

@@ -2,7 +2,7 @@ import { getOrInsert } from '../../../lib/memoize.ts'
 import { isDate } from '../cells/dates.ts'
 import { WORDS, compileTerms, findDirection, normalizeText } from '../cells/vocabulary.ts'
 import type { Column } from '../files/columns.ts'
-import { formatCell, isFilled } from '../files/grid.ts'
+import { type Cell, formatCell, isFilled } from '../files/grid.ts'
 import type { AmountColumn, Row } from '../mapping/read-rows.ts'
 
 /** How likely a row is to be a total. A `certain` total is skipped, and the user has to decide about a `possible` total. */
@@ -56,7 +56,7 @@ export function findTotals(
   amounts: readonly AmountColumn[],
 ): ReadonlyMap<Row, Certainty> {
   const totals = new Map<Row, Certainty>()
-  const labelsByText = new Map<string, readonly string[]>()
+  const resultsByWords = new Map<string, boolean>()
   const overallSums = new RunningSums()
   let sumsSinceLastTotal = new RunningSums()
   // The lowest number of filled cells in any ordinary row so far. A total usually fills fewer cells than that.
@@ -64,9 +64,7 @@ export function findTotals(
 
   function classify(row: Row, filledCellCount: number): Certainty | undefined {
     const { cells } = row
-    const labels = cells.flatMap((cell) =>
-      typeof cell === 'string' ? getOrInsert(labelsByText, cell, listTotalLabels) : [],
-    )
+    const labels = listTotalLabels(cells, resultsByWords)
     const timeCell = cells[timeColumn.index]
     // A label is also clear if it is in the time column, where a payment would have its date.
     const isFirstRow = overallSums.isEmpty
@@ -125,11 +123,23 @@ function isLeadingTotal(row: Row, { incoming }: RunningSums): boolean {
   return isHalfOfSum && hasSeveralDecimals(row) && !hasDirectionWord(row)
 }
 
-/** Returns a cell in normalized form if it contains a word such as "total" or "balance". */
-function listTotalLabels(text: string): readonly string[] {
+/**
+ * Returns the normalized cells of a row that contain a word such as "total" or "balance".
+ *
+ * @param resultsByWords - a cache, so that texts that differ only in their numbers are tested once
+ */
+function listTotalLabels(cells: readonly Cell[], resultsByWords: Map<string, boolean>): readonly string[] {
   // Numbers and dates are ruled out first, because that is faster than normalizing them.
-  if (text.length >= LABEL_LENGTH_LIMIT || !/[^\d.,: -]{2}/.test(text)) return []
-  return [normalizeText(text)].filter((label) => WORDS.total.test(label))
+  const texts = cells.filter(
+    (cell) => typeof cell === 'string' && cell.length < LABEL_LENGTH_LIMIT && /[^\d.,: -]{2}/.test(cell),
+  )
+  return texts
+    .filter((cell) => getOrInsert(resultsByWords, formatCell(cell).replace(/\d+/g, '0'), hasTotalWord))
+    .map(normalizeText)
+}
+
+function hasTotalWord(text: string): boolean {
+  return WORDS.total.test(normalizeText(text))
 }
 
 /** Whether a label can only describe a total, like "Total for March". By contrast, "Balance of invoice 7" describes a payment. */

@@ -1,4 +1,3 @@
-import { getOrInsert } from '../../../lib/memoize.ts'
 import { formatList } from '../../../lib/text.ts'
 import { isAsset, isQuotedIn } from '../cells/assets.ts'
 import { hasTimeOfDay } from '../cells/dates.ts'
@@ -131,10 +130,6 @@ function findMentions(
   const paymentsByTime = Map.groupBy([...payments, ...undecidedPayments], ({ row }) => readTime(row))
   const overriddenRows = new Set(mapping.rows.map(({ row }) => row - 1))
   const hasUserChosenColumns = answers.amount !== undefined || answers.asset !== undefined
-  const assetLikeColumns = new Set(unreadColumns.filter(({ normalizedName }) => HEADERS.asset.test(normalizedName)))
-  // Most texts repeat, so each one is tested only once.
-  const pairsByText = new Map<string, boolean>()
-  const isPair = (text: string): boolean => getOrInsert(pairsByText, text, () => isQuotedIn(text, base))
 
   /**
    * Whether the trade is already counted through another row, since many exports give each side of a trade a separate row. If the
@@ -152,14 +147,14 @@ function findMentions(
     // The columns of a known export are understood, so the weaker kinds of evidence below don't apply to it.
     const isKnownExport = mapping.export !== undefined
     if (isKnownExport) return false
-    if (isPair(text)) return true
-    if (assetLikeColumns.has(column)) return isAsset(text, base)
+    if (isQuotedIn(text, base)) return true
+    if (HEADERS.asset.test(column.normalizedName)) return isAsset(text, base)
     // Under any other header, a bare ticker is weak evidence, because it may just as well be the name of a network.
     return text === base && kind !== 'no-amount' && !hasUserChosenColumns
   }
 
   function findMentioningColumn(other: OtherRow): Column | undefined {
-    const pairColumn = assetColumns.find((column) => isPair(readCell(grid, other.row, column)))
+    const pairColumn = assetColumns.find((column) => isQuotedIn(readCell(grid, other.row, column), base))
     if (pairColumn !== undefined) return pairColumn
     // A refused row already needs the user's attention.
     if (other.kind === 'refused' || hasMatchingPayment(other.row)) return undefined
