@@ -2,7 +2,7 @@
 // this file finds those words without changing the parser.
 
 import { isWeekday } from './calendar-names.ts'
-import { isDate } from './dates.ts'
+import { YEAR_AFTER_TIME, isDate } from './dates.ts'
 import { type WrittenZone, parseZone } from './time-zones.ts'
 
 const FIRST_WORD = /^(?<word>\p{L}+)\.?,? (?<rest>.+)/u
@@ -14,8 +14,9 @@ const OFFSET_BEFORE_BRACKETS = /(?::\d\d|\.\d+| )(?:Z|UTC|GMT|[+-]\d[\d:]*)+ \(/
 const REMOTE_ZONE = /^(?:Antarctica|Arctic|Atlantic|Indian|Pacific)\//
 
 /** Returns the words in a valid date or time that don't affect how it is read. The result is empty if there are none. */
-export function findTimeRemark(text: string): string {
-  if (!/[^\d :./+-]/.test(text)) return ''
+export function findTimeRemark(cell: string): string {
+  if (!/[^\d :./+-]/.test(cell)) return ''
+  const text = moveTimeToEnd(cell)
 
   const { word = '', rest } = FIRST_WORD.exec(text)?.groups ?? {}
   const isExtraWord = rest !== undefined && !isWeekday(word) && isDate(rest)
@@ -33,6 +34,10 @@ export function findTimeRemark(text: string): string {
   return remarks.filter((remark) => remark !== '').join(' ')
 }
 
+function moveTimeToEnd(text: string): string {
+  return text.replace(YEAR_AFTER_TIME, '$<day> $<year> $<time>')
+}
+
 /** Whether a text is nothing but an abbreviation, an offset or an IANA name. A city can also be a person or a shop. */
 export function isZoneNotation(text: string): boolean {
   return /^(?:[A-Z]{2,4}|(?:UTC|GMT)? ?[+-][\d:]+|[A-Z][a-z]+\/[\w/+-]+)$/.test(text) && parseZone(text) !== undefined
@@ -40,7 +45,7 @@ export function isZoneNotation(text: string): boolean {
 
 /** Finds the time zone in the brackets after a time, as in `10:15 (PST)`, `10:15 (PST, late)` or `10:15 (Tokyo)`. */
 export function findZoneInBrackets(text: string): (WrittenZone & { readonly name: string }) | undefined {
-  const note = NOTE_IN_BRACKETS.exec(text)?.groups?.['note']
+  const note = NOTE_IN_BRACKETS.exec(moveTimeToEnd(text))?.groups?.['note']
   if (note === undefined) return undefined
 
   const notation = [note, ...note.split(/[ ,;]+/)].find(isZoneNotation)

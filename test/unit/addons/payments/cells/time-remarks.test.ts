@@ -17,6 +17,7 @@ describe('a remark beside a time', () => {
       ['14/12/2026 10:15 OUT', 'OUT'],
       ['14/12/2026 10:15 PM NO', 'NO'],
       ['OUT 14/12/2026', 'OUT'],
+      ['OUT Dec 14 10:15:00 VOID 2026', 'OUT VOID'],
       ['Cancelled Dec 14, 2026', 'Cancelled'],
     ] as const) {
       assert.equal(findTimeRemark(time), remark)

@@ -11,6 +11,10 @@ import {
 const NOVEMBER = 'Date;ETH;Sens\n@1;1;Entrée\n@2;2;Sortie\n@3;3;Entrée'
 const ANSWERS = { sent: 'sortie', ignore: 'Sens', row: ['4=skip'] }
 
+function createEntry(header: readonly string[], direction?: string): object {
+  return { header, time: header[0], amounts: [{ column: header[1], direction }] }
+}
+
 describe('a column that a saved mapping has not seen', () => {
   it('is the only subject of the question, and all answers still apply', async () => {
     const mapping = await saveMapping(NOVEMBER, ANSWERS)
@@ -43,6 +47,26 @@ describe('a column that a saved mapping has not seen', () => {
   it("doesn't make a mapping fit a table that is missing one of its columns", async () => {
     const mapping = await saveMapping(NOVEMBER, ANSWERS)
     await assert.rejects(readTable('Date;ETH;Lieu\n@1;1;Nice', { mapping }), { code: 'unusable-input' })
+  })
+
+  it('leaves a table to a mapping with its exact header, or to a known export', async () => {
+    const tables = [
+      createEntry(['Date', 'ETH']),
+      createEntry(['Date', 'ETH', 'Nr'], 'out'),
+      createEntry(['time', 'amount']),
+    ]
+    const mapping = JSON.stringify({ version: 1, tables })
+    assert.equal(await readOutcomes('Date;ETH;Nr\n@1;1;5', { mapping }), '-1')
+    const kraken = 'txid,refid,time,type,subtype,aclass,asset,amount,fee,balance\nLA,RA,@1,deposit,,currency,XETH,1,0,1'
+    await assert.rejects(readTable(kraken, { mapping }), { code: 'unusable-input' })
+  })
+
+  it("keeps a known export's rules for single rows", async () => {
+    const header =
+      'Timestamp,Transaction Type,Asset,Quantity Transacted,Spot Price Currency,Spot Price at Transaction,Subtotal,Total (inclusive of fees and/or spread),Fees and/or Spread,Notes'
+    const row = '@1,Convert,ETH,1,USD,1,1,1,0,Converted 1 ETH to 1 ETH2'
+    const mapping = await saveMapping(`${header}\n${row}`)
+    assert.equal(await readOutcomes(`${header},Info\n${row},`, { mapping }), 'no-payment')
   })
 
   it('is the only unread text of a known export, in every month', async () => {

@@ -11,6 +11,8 @@ import {
 } from '../../../../../src/addons/payments/page/session.ts'
 import type { OpenedPayments, ValueRequest } from '../../../../../src/addons/payments/value-files.ts'
 import type { Network } from '../../../../../src/api/web/dashboard/state/api-types.ts'
+import { toSignedVersionJson } from '../../../../../src/protocol/members/version-json.ts'
+import { firstVersion } from '../../../../helpers/agreements/members/version-chains.ts'
 import { simulateNodes } from '../../../../helpers/client/simulated-nodes.ts'
 import { createArchiveFiles, createSampleDays } from '../../../../helpers/db/verify/sample-archive.ts'
 import { alice, bob, carol } from '../../../../helpers/protocol/statements.ts'
@@ -32,6 +34,7 @@ interface Screen {
   result: PageResult | undefined
   mappingName: string | undefined
   isBusy: boolean
+  rates?: File
 }
 
 function openPage(nodeChanges: Partial<PageNode> = {}) {
@@ -49,7 +52,7 @@ function openPage(nodeChanges: Partial<PageNode> = {}) {
   }
   const view: PageView = {
     readAnswers: () => screen.answers,
-    getRatesFile: () => undefined,
+    getRatesFile: () => screen.rates,
     clearSettings: (isCleared) => removeAnswers((option) => option !== 'ignore' && isCleared(option)),
     showFiles: () => undefined,
     showMappingName: (name) => void (screen.mappingName = name),
@@ -237,6 +240,20 @@ describe('confirming on the payments page', () => {
     const reading = page.session.readPayments()
     assert.equal(page.screen.result, undefined)
     await reading
+  })
+
+  it("uses the chosen exchange rates, and puts the network's versions into the proof", async (t) => {
+    const page = openPage({
+      fetchVersions: async () => [toSignedVersionJson(firstVersion([alice, bob, carol].map((signer) => [signer, ''])))],
+    })
+    Object.assign(page.screen, {
+      answers: { currency: 'EUR' },
+      rates: new File(['Date,USD\n2025-04-01,1.125'], 'r.csv'),
+    })
+    await page.session.chooseFiles([createFile()])
+    const { total, downloads } = await confirm(t, page)
+    assert.match(total, / EUR/)
+    assert.match(String(downloads[1]?.content), /quietPeriod/)
   })
 
   it('is no success if a row has no price', async (t) => {

@@ -181,6 +181,17 @@ describe('the verdict on an edited table', () => {
     assert.equal(await getVerdictWith('3,3', ';;;"Cleo"'), 'matches')
   })
 
+  it('is not proven if a format hides a proof code', async (t) => {
+    const { bytes, list } = await value(t, [await writeXlsx({ sheets: [{ name: 'Shop', rows: createRows(2) }] })])
+    const [{ rows } = assert.fail()] = (await readXlsx(bytes)).sheets
+    const getVerdictWith = async (numFmt: string) =>
+      getVerdict(
+        await writeXlsx({ sheets: [{ name: 'Shop', rows, cells: new Map([['1,2', { style: { numFmt } }]]) }] }),
+        list,
+      )
+    assert.deepEqual([await getVerdictWith('@'), await getVerdictWith(';;;')], ['matches', 'not proven'])
+  })
+
   it("matches if the author's status column shows percentages, but not if the amounts do", async (t) => {
     const rows = [
       ['Time', 'ETH', 'Paid'],

@@ -18,9 +18,12 @@ import {
 } from '../../../../helpers/addons/payments/workbooks.ts'
 
 describe('the text around the rows', () => {
-  it('includes titles, footnotes, dated notes and the labels of totals', async () => {
+  it('includes titles, wordy headers, footnotes, dated notes and the labels of totals', async () => {
     for (const [table, shown] of [
       ['Cancelled;by Ada\nDate;ETH\n@1;1', 'titles-and-sheets "Cancelled by Ada"'],
+      ['Date;Canceled ETH\n@1;1', 'titles-and-sheets "Canceled ETH"'],
+      ['Stornodatum (UTC);Betrag in ETH\n@1;1', 'titles-and-sheets "Stornodatum (UTC)"'],
+      ['Date;ETH;Note;;all unpaid\n@1;1', 'titles-and-sheets "all unpaid"'],
       ['Date;ETH\n@1;1\n\n* all returned', 'footnotes "* all returned"'],
       ['Date;ETH;Info\n@1;1;\n@2;;bounced', 'footnotes "bounced"'],
       ['Date;ETH\n@1;1\n@2;2\nTotal returned;3', 'footnotes "Total returned"'],

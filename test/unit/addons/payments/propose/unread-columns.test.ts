@@ -94,6 +94,16 @@ describe('an unread column', () => {
     assert.equal(await readOutcomes('Date;Amount;Asset\n@1;1;ETH\n@2;2;Ethereum (ETH)'), '1, 2')
   })
 
+  it('includes words under "txid", but no cell that the user has replaced', async () => {
+    const types = [{ column: 'txid', read: 'flag', values: { final: 'as signed' } }]
+    const mapping = JSON.stringify({
+      version: 1,
+      tables: [{ time: 'Date', amounts: [{ column: 'ETH' }], types, ignore: { 'titles-and-sheets': [] } }],
+    })
+    assert.deepEqual(await listUnread(createTable('txid', '0xab1', 'repris'), { mapping }), ['txid:repris'])
+    assert.equal(await readOutcomes('Date;ETH\n@1;1\n@2;half\n@3;3', { row: ['3=0.5'] }), '1, 0.5, 3')
+  })
+
   it('is compared across tables, and only between the rows that count', async () => {
     const tables = [createTable('Sens', 'Entrée'), createTable('Sens', 'Sortie').replace('@1', '@2')]
     const [first] = await readTables(tables)

@@ -337,6 +337,29 @@ describe('a cell of a workbook', () => {
 })
 
 describe('the XML of a sheet', () => {
+  it('stays as it was if it gets no cells, and so do the styles if it only gets text', async () => {
+    const original = createParts(createSheetXml(ROW))
+    assert.deepEqual((await writeCopy(original, [])).parts, original)
+    assert.equal((await writeCopy(original, [[{ text: 'a' }]])).parts[STYLES_PATH], original[STYLES_PATH])
+  })
+
+  it('has no content in a cell with an empty value', async () => {
+    const row = '<row r="1"><c r="A1"><v>1</v></c><c r="B1"><v></v></c></row>'
+    assert.deepEqual((await writeCopy(createParts(createSheetXml(row)))).rows, [`1|2.5|${TIME}`])
+  })
+
+  it('may have twice as many cells in a valued copy', async () => {
+    const bytes = await packParts(createParts(createSheetXml('<row><c r="XFD611"><v>1</v></c></row>')))
+    await assert.rejects(open(bytes, true), { message: /10,000,000 cells/ })
+  })
+
+  it('has a merged date repeated in empty cells below its last content', async () => {
+    assert.deepEqual(
+      await readRows(createMergedParts(`${createTextRow('a')}<row r="2"><c r="A2" s="1"/></row>`, 'A1:A2')),
+      [['a'], ['a']],
+    )
+  })
+
   it('is not edited in two places that overlap', () => {
     const edit = { start: 0, end: 2, text: '' }
     assert.throws(() => applyEdits('<a/>', [edit, { ...edit, start: 1 }]), /overlap/)
