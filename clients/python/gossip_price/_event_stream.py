@@ -3,7 +3,9 @@
 import math
 import threading
 from collections.abc import Callable
+from http.client import HTTPException
 
+from ._errors import MALFORMED_DATA_ERRORS, NodeError
 from ._request import get_resource_url, parse_json, request
 
 # Nodes send a keep-alive comment every 15 seconds.
@@ -59,7 +61,7 @@ def follow_rounds(
                         event_name = value
                     elif field == "data":
                         handle_event(event_name, value)
-        except Exception:  # No signal handler runs in this thread.
+        except (NodeError, OSError, HTTPException, *MALFORMED_DATA_ERRORS):
             # Some proxies don't forward event streams. Polling after each failure still finds new rounds, only later.
             on_round(math.inf)
 

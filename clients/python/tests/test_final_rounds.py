@@ -9,14 +9,13 @@ from itertools import islice
 from typing import Any
 from unittest.mock import patch
 
-from eth_keys.main import KeyAPI
-
 from gossip_price import NodeProblem, Price, PriceError, _final_round_checker, _price_pages, _watch_prices, watch_prices
 from gossip_price._errors import NodeError
 from gossip_price._latest_price import query_newest_rounds
 from gossip_price._old_round_events import OldRoundEvents
 from gossip_price._query_nodes import query_nodes
 from gossip_price._settings import parse_settings
+from signing_keys import Key
 from test_past import FIRST, LAST, OPTIONS, ROUNDS, ROWS, Nodes, create_row
 
 
@@ -132,7 +131,7 @@ class FinalRoundsTest(unittest.TestCase):
             self.assertFalse(thread.is_alive())
 
     def test_pages_without_end_do_not_block_the_first_price(self) -> None:
-        untrusted_row = create_row(LAST, KeyAPI.PrivateKey(bytes([1] * 32)))
+        untrusted_row = create_row(LAST, Key(bytes([1] * 32)))
         nodes = [self.nodes.add("honest"), self.nodes.add("endless", [untrusted_row] * 500)]
         with patch.multiple(_price_pages, _MAX_PAGE_SIZE=5):
             prices: Any = watch_prices("ETH-USD", nodes=nodes, after_round=LAST - 1, max_age=86_400, **OPTIONS)
@@ -141,7 +140,7 @@ class FinalRoundsTest(unittest.TestCase):
         self.assertLess(self.nodes.requests["endless"], 50)
 
     def test_limits_the_pages_of_the_newest_rounds(self) -> None:
-        untrusted_rows = [create_row(LAST, KeyAPI.PrivateKey(bytes([1] * 32)))] * 500
+        untrusted_rows = [create_row(LAST, Key(bytes([1] * 32)))] * 500
         # If the newest round is disputed, a second query follows.
         node = self.nodes.add("endless", [ROWS[0] | {"disputed": True}, *untrusted_rows])
         with patch.object(_price_pages, "_MAX_PAGE_SIZE", 5):
