@@ -49,8 +49,6 @@ export type MergeErrorCode =
   | 'several-databases'
   /** The source can't be opened or converted. */
   | 'unreadable'
-  /** Postgres has refused so many rows that the cause can't be a few damaged ones. */
-  | 'too-many-refusals'
   /** The pinned version is neither in the database nor in the source, or later versions contradict each other. */
   | 'unknown-signers'
 

@@ -3,7 +3,6 @@
 import { type Client, DatabaseError, type QueryResultRow } from 'pg'
 import { getErrorCode } from '../../lib/errors.ts'
 import { SQL_STATE, isConstraintViolation } from '../connection/sql-state.ts'
-import { MergeError } from './row-batch.ts'
 
 /** `transaction_timeout` only exists since Postgres 17. */
 export const PREPARE_FOR_COPYING = `
@@ -14,7 +13,6 @@ SET LOCAL DateStyle = ISO;
 SET LOCAL IntervalStyle = postgres;
 SET LOCAL extra_float_digits = 3`
 
-const MAX_REFUSED_ROWS = 1_000
 /** A node that waits for one of our rows gives up after its statement timeout. Each attempt takes a second by default. */
 const MAX_DEADLOCK_ATTEMPTS = 60
 
@@ -62,50 +60,30 @@ function isRefusedRow(error: unknown): error is Error {
   return /^(?:22|54)/.test(sqlState) || isConstraintViolation(sqlState)
 }
 
-/** Writes batches of rows. One bad row fails a whole statement, so a failed batch is halved until that row is found. */
-export class BatchWriter {
-  readonly #client: Client
-  #refusedCount = 0
-
-  constructor(client: Client) {
-    this.#client = client
-  }
-
-  /**
-   * @param write - writes some of the rows, and may be called for a row more than once
-   * @param onRefused - called for each row that can't be written
-   * @returns the sum of the results of the successful calls to `write`
-   * @throws {MergeError} with the code `too-many-refusals`
-   */
-  async write<Row>(
-    rows: readonly Row[],
-    write: (rows: readonly Row[]) => Promise<number>,
-    onRefused: (row: Row, reason: string) => void,
-  ): Promise<number> {
-    if (rows.length === 0) return 0
-    try {
-      return await writeInSavepoint(this.#client, () => write(rows))
-    } catch (error) {
-      if (!isRefusedRow(error)) throw error
-      if (rows.length === 1) {
-        this.#countRefusal(error)
-        onRefused(rows[0] as Row, error.message)
-        return 0
-      }
+/**
+ * Writes a batch of rows. One bad row fails a whole statement, so a failed batch is halved until that row is found.
+ *
+ * @param write - writes some of the rows, and may be called for a row more than once
+ * @param onRefused - called for each row that can't be written
+ * @returns the sum of the results of the successful calls to `write`
+ */
+export async function writeBatch<Row>(
+  client: Client,
+  rows: readonly Row[],
+  write: (rows: readonly Row[]) => Promise<number>,
+  onRefused: (row: Row, reason: string) => void,
+): Promise<number> {
+  if (rows.length === 0) return 0
+  try {
+    return await writeInSavepoint(client, () => write(rows))
+  } catch (error) {
+    if (!isRefusedRow(error)) throw error
+    if (rows.length === 1) {
+      onRefused(rows[0] as Row, error.message)
+      return 0
     }
-    const half = Math.ceil(rows.length / 2)
-    const firstCount = await this.write(rows.slice(0, half), write, onRefused)
-    return firstCount + (await this.write(rows.slice(half), write, onRefused))
   }
-
-  #countRefusal(cause: Error): void {
-    this.#refusedCount++
-    if (this.#refusedCount <= MAX_REFUSED_ROWS) return
-    throw new MergeError(
-      'too-many-refusals',
-      `Postgres has refused more than ${MAX_REFUSED_ROWS.toLocaleString('en')} rows (${cause.message}): check that the ` +
-        'columns and constraints that you have added to our tables fit the source',
-      { cause },
-    )
-  }
+  const half = Math.ceil(rows.length / 2)
+  const firstCount = await writeBatch(client, rows.slice(0, half), write, onRefused)
+  return firstCount + (await writeBatch(client, rows.slice(half), write, onRefused))
 }

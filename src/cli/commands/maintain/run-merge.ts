@@ -89,8 +89,16 @@ function describeGroup({ table, count, name, reason }: LeftOutGroup): string {
 export function requireNothingLeftOut({ leftOut }: MergeResult): void {
   if (leftOut.length === 0) return
   const count = leftOut.reduce((sum, group) => sum + group.count, 0)
-  const advice = leftOut.some(({ kind }) => kind === 'invalid')
-    ? 'Check that these are the right source and the right signers. Only if you trust the invalid rows, add them with --unchecked'
-    : 'Another backup may have intact copies'
+  const advice = chooseAdvice(leftOut)
   throw new CommandError(`left out ${formatCount(count, 'row')}, and added all others. Keep the source. ${advice}`)
+}
+
+function chooseAdvice(leftOut: readonly LeftOutGroup[]): string {
+  if (leftOut.some(({ kind }) => kind === 'invalid')) {
+    return 'Check that these are the right source and the right signers. Only if you trust the invalid rows, add them with --unchecked'
+  }
+  if (leftOut.some(({ code }) => code === 'refused')) {
+    return 'If the cause is a column or a constraint that you have added, change it and run gossip-price merge. Otherwise, another backup may have intact copies'
+  }
+  return 'Another backup may have intact copies'
 }
