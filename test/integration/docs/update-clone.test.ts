@@ -7,10 +7,10 @@ import { skipUnless } from '../../helpers/required-tools.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 
 const UPDATE = new Document('docs/docker-compose.md').getBlock('## Upgrade the cluster').trim()
-const [GO_BACK] = new Document('docs/upgrading.md')
+const GO_BACK_AND_RESTART = new Document('docs/upgrading.md')
   .getBlock('### Go back with Docker Compose')
   .replace('COMMIT', 'HEAD~')
-  .split(/&&\s+docker/)
+const [GO_BACK] = GO_BACK_AND_RESTART.split(/&&\s+docker/)
 
 /** Creates a clone of release 2, whose origin has release 3. In a command, `write A B` sets the first and last line of its only file. */
 async function createClone(t: TestContext) {
@@ -41,6 +41,18 @@ describe('updating a clone', { skip: skipUnless(findExecutable('git') !== undefi
       assert.notEqual((await run(UPDATE)).exitCode, 0)
       assert.match((await run('cat file')).stdout, /mine/)
       assert.equal((await run(`write 3 five; git reset; ${UPDATE}`)).exitCode, 0)
+    })
+  }
+
+  for (const [name, service, isStopped] of [
+    ['stops nothing if the previous release refuses .env', 'settings', false],
+    ['goes back to a release that has no check of .env', 'other', true],
+  ] as const) {
+    it(name, async (t) => {
+      const run = await createClone(t)
+      const docker = 'docker() { echo "$*"; [ "$*" != "compose run --rm --no-deps settings" ]; }'
+      const { stdout } = await run(`${docker}; echo '  ${service}:' > docker-compose.yaml; ${GO_BACK_AND_RESTART}`)
+      assert.equal(/ stop$/m.test(stdout), isStopped, stdout)
     })
   }
 
