@@ -290,6 +290,7 @@ describe('verifying signed days', () => {
     assert.match(hole ?? '', / at 2025-01-06T12:00:00Z: 2 rows missing$/)
     assert.equal(removed, 'test-network: days before 2025-01-04 are not in this table (3 signed days)')
     assert.match(summary ?? '', /: 2 findings above$/)
+    assert.equal(stdout.match(/gossip-price merge/g)?.length, 2, 'the advice for each finding names the command')
     assert.equal(exitCode, 1)
 
     const json = await cli('--json')

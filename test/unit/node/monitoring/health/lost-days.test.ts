@@ -40,7 +40,7 @@ describe('the check for lost days', () => {
     database.ages = [30, 0]
     const monitor = await startMonitor()
     await monitor.check()
-    assert.match(monitor.getProblem() ?? '', new RegExp(`${formatAge(20)}.*${formatAge(15)}`))
+    assert.match(monitor.getProblem() ?? '', new RegExp(`${formatAge(20)}.*${formatAge(15)}.*gossip-price merge`))
 
     database.ages = [30, 20, 15, 0]
     await clock.advance(MINUTE_MS)
