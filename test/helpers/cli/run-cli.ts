@@ -1,8 +1,12 @@
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import fs from 'node:fs'
+import { syncBuiltinESMExports } from 'node:module'
+import { devNull } from 'node:os'
 import process from 'node:process'
 import { Readable, Writable } from 'node:stream'
 import { text } from 'node:stream/consumers'
+import { mock } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { run } from '../../../src/cli/program.ts'
 
@@ -99,6 +103,7 @@ async function runHere(args: readonly string[], { stdin = '', ...options }: CliO
   replaceEnvironment(createEnvironment(options))
   process.chdir(options.directory)
   process.exitCode = undefined
+  const restoreInputDescriptor = hideInputDescriptor()
   try {
     await run([process.execPath, MAIN, ...args]).catch((error: unknown) => {
       // A command may end by calling `process.exit`.
@@ -111,6 +116,20 @@ async function runHere(args: readonly string[], { stdin = '', ...options }: CliO
     process.chdir(before.directory)
     process.exitCode = before.exitCode
     restoreListeners(listeners)
+    restoreInputDescriptor()
+  }
+}
+
+/** `verify` inspects file descriptor 0, which depends on how the tests were started. This makes it look like `/dev/null`. */
+function hideInputDescriptor(): () => void {
+  const { fstatSync } = fs
+  const replacement = mock.method(fs, 'fstatSync', (descriptor: number, options?: fs.StatOptions) =>
+    descriptor === 0 ? fs.statSync(devNull) : fstatSync(descriptor, options),
+  )
+  syncBuiltinESMExports()
+  return () => {
+    replacement.mock.restore()
+    syncBuiltinESMExports()
   }
 }
 
