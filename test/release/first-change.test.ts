@@ -1,5 +1,9 @@
 import assert from 'node:assert/strict'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
+import { createControlClient } from '../../src/agreements/members/control-socket.ts'
+import { removeMembers } from '../../src/cli/commands/manage/propose-change.ts'
 import { readPinnedVersions } from '../../src/cli/connect/pinned-versions.ts'
 import { toHex } from '../../src/protocol/hex.ts'
 import { createTrust } from '../../src/protocol/trust/trust.ts'
@@ -10,27 +14,29 @@ import { startCoinbaseMock } from '../helpers/core/sources/coinbase-mock.ts'
 import { createTestDatabase } from '../helpers/db/postgres.ts'
 import { defer } from '../helpers/defer.ts'
 import { round, testSigner, testSigners } from '../helpers/protocol/statements.ts'
+import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 import { until } from '../helpers/until.ts'
 
-const KEYS = testSigners(4)
 /** This raises the quorum from 3 to 4. */
 const ADD_FIFTH = ['members', 'add', testSigner(9).address]
 
-/** Starts four statically configured signers. The last one runs a release that doesn't sign the current settings first. */
-async function startNetwork(t: TestContext): Promise<readonly MemberMachine[]> {
-  const release = await buildRelease('2.0.0')
+/** Starts statically configured signers. The last one runs a release that doesn't always sign the current settings first. */
+async function startNetwork(t: TestContext, size = 4, lastRelease = '2.0.0'): Promise<readonly MemberMachine[]> {
+  const keys = testSigners(size)
+  const release = await buildRelease(lastRelease)
   const source = await startCoinbaseMock()
   defer(t, () => source.close())
   const machines: MemberMachine[] = []
   const addresses: string[] = []
-  for (const [index, { privateKey }] of KEYS.entries()) {
-    const program = index === KEYS.length - 1 ? release : THIS_VERSION
+  for (const [index, { privateKey }] of keys.entries()) {
+    const program = index === keys.length - 1 ? release : THIS_VERSION
     const { url: databaseUrl } = await createTestDatabase(t, { migrated: false })
     const machine = await MemberMachine.create(t, { name: `node${index}`, program, databaseUrl, priceUrl: source.url })
     const node = machine.start(['node'], {
       GP_PRIVATEKEY: toHex(privateKey.reveal()),
       GP_NETWORK: 'acme',
-      GP_SIGNERS: KEYS.map(({ address }) => address).join(),
+      GP_SIGNERS: keys.map(({ address }) => address).join(),
+      GP_MINIMUMSIGNERCOUNT: `${Math.min(size, 3)}`,
       GP_FETCHPRICEINTERVAL: `${INTERVAL_MS / 1_000}`,
       GP_QUIETPERIOD: '1',
       GP_BOOTSTRAPADDR: addresses.join(),
@@ -43,8 +49,12 @@ async function startNetwork(t: TestContext): Promise<readonly MemberMachine[]> {
   return machines
 }
 
-/** Runs the command on one machine after the other, as soon as all nodes have heard of the last approval. */
-async function addFifth(operators: readonly MemberMachine[], machines: readonly MemberMachine[]) {
+/** Runs a command on one machine after the other, as soon as all nodes have heard of the last approval. */
+async function runInTurn(
+  args: readonly string[],
+  operators: readonly MemberMachine[],
+  machines: readonly MemberMachine[],
+) {
   async function haveSameView(): Promise<boolean> {
     const views = new Set<string>()
     for (const machine of machines) {
@@ -56,20 +66,25 @@ async function addFifth(operators: readonly MemberMachine[], machines: readonly 
 
   const exitCodes: (number | null)[] = []
   for (const machine of operators) {
-    exitCodes.push((await machine.tryToRun(ADD_FIFTH)).exitCode)
+    exitCodes.push((await machine.tryToRun(args)).exitCode)
     await until(haveSameView, 'all nodes know the same approvals', PATIENCE)
   }
   return exitCodes
 }
 
-/** Waits for the change, and returns the quorum that verifiers then require before the first version. */
-async function readEarlierQuorum(machine: MemberMachine): Promise<number> {
+/** Waits for a change to this quorum, and returns its fingerprint. */
+function waitForQuorum(machine: MemberMachine, quorum: number) {
   async function findStoredChange() {
     const { current, version } = await machine.getMembership()
     const stored = await machine.query('SELECT FROM network_versions WHERE id = $1', [version?.id])
-    return current?.minimum === 4 && stored.length > 0 ? version?.id : undefined
+    return current?.minimum === quorum && stored.length > 0 ? version?.id : undefined
   }
-  const pin = await until(findStoredChange, `${machine.name} has stored the change`, PATIENCE)
+  return until(findStoredChange, `${machine.name} has stored the change`, PATIENCE)
+}
+
+/** Waits for the fifth member, and returns the quorum that verifiers then require before the first version. */
+async function readEarlierQuorum(machine: MemberMachine): Promise<number> {
+  const pin = await waitForQuorum(machine, 4)
   const versions = await readPinnedVersions(pin, { database: await machine.getDatabaseUrl() })
   return createTrust(versions).at(round(1)).minimumSigners
 }
@@ -78,7 +93,7 @@ describe("a static network's first change of the quorum, with one operator on 2.
   it('keeps the earlier quorum if that operator approves after the others have signed the settings', async (t) => {
     const machines = await startNetwork(t)
     const [oslo = assert.fail(), lima = assert.fail(), pune = assert.fail(), released = assert.fail()] = machines
-    assert.deepEqual(await addFifth([oslo, lima, pune, released, oslo], machines), [1, 1, 0, 0, 0])
+    assert.deepEqual(await runInTurn(ADD_FIFTH, [oslo, lima, pune, released, oslo], machines), [1, 1, 0, 0, 0])
     for (const machine of machines) assert.equal(await readEarlierQuorum(machine), 3)
     await expectPricesFromAll(machines)
   })
@@ -86,8 +101,44 @@ describe("a static network's first change of the quorum, with one operator on 2.
   it('completes if that operator proposes it while the others are signing the settings', async (t) => {
     const machines = await startNetwork(t)
     const [oslo = assert.fail(), lima = assert.fail(), , released = assert.fail()] = machines
-    assert.deepEqual(await addFifth([oslo, lima, released, oslo, lima], machines), [1, 1, 0, 0, 0])
+    assert.deepEqual(await runInTurn(ADD_FIFTH, [oslo, lima, released, oslo, lima], machines), [1, 1, 0, 0, 0])
     for (const machine of machines) assert.equal(await readEarlierQuorum(machine), 4)
     await expectPricesFromAll(machines)
+  })
+})
+
+describe('two static signers with a quorum of 2, of which one leaves', { timeout: 3_600_000 }, () => {
+  it("doesn't let the removed key sign earlier prices alone, even if it proposes the removal on 3.0.0", async (t) => {
+    const machines = await startNetwork(t, 2, '3.0.0')
+    const [stayer = assert.fail(), leaver = assert.fail()] = machines
+    const leavingKey = testSigner(2).address
+    const removal = ['members', 'remove', leavingKey, '--minimum', '1']
+    const response = await fetch(`${stayer.url}/v1/prices?proof=true&proposer=${leavingKey}`)
+    const { prices } = (await response.json()) as { prices: { proof: { signatures: { signer: string }[] } }[] }
+    const genuine = prices.at(-1)?.proof ?? assert.fail()
+    const signatures = genuine.signatures.filter(({ signer }) => signer.toLowerCase() === leavingKey)
+    assert.equal(signatures.length, 1)
+    const forged = { ...genuine, signatures }
+
+    // The command would sign the current settings first, so the leaver approves through its control socket.
+    const control = createControlClient(leaver.dataDir)
+    await control.approve(removeMembers(await control.getMembership(), [leavingKey]).change)
+    const hasProposal = async () => (await stayer.getMembership()).pending.length > 0
+    await until(hasProposal, 'the other node has the proposal', PATIENCE)
+
+    assert.deepEqual(await runInTurn(removal, [stayer], machines), [1])
+    assert.deepEqual(await runInTurn(['network', 'create', 'acme', '--adopt'], [leaver], machines), [0])
+    const haveAdopted = async () =>
+      (await stayer.getMembership()).state === 'agreed' && (await leaver.getMembership()).state === 'agreed'
+    await until(haveAdopted, 'the current settings are signed', PATIENCE)
+    assert.deepEqual(await runInTurn(removal, [stayer, leaver], machines), [0, 0])
+
+    const pin = await waitForQuorum(stayer, 1)
+    const file = join(await temporaryDirectory(t), 'proof.json')
+    async function verify(proof: object): Promise<number | null> {
+      await writeFile(file, JSON.stringify(proof))
+      return (await stayer.tryToRun(['verify', file, '--pin', pin])).exitCode
+    }
+    assert.deepEqual([await verify(genuine), await verify(forged)], [0, 1])
   })
 })
