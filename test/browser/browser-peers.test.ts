@@ -34,6 +34,9 @@ const AS_OVER_HTTP = `
   delete Navigator.prototype.serviceWorker
 `
 
+/** Apple's Lockdown Mode disables WebAssembly. */
+const AS_IN_LOCKDOWN = 'delete globalThis.WebAssembly'
+
 const RECORD_SHOWN_PRICES = `
   window.shownPrices = ''
   new MutationObserver(() => {
@@ -158,7 +161,7 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
     const { pin } = (await (await fetch(`${node2.httpUrl}/v1/network`)).json()) as { readonly pin: string }
     // The table shows only the newest rounds, so no new rounds may be added until the second page has caught up.
     network.coinbase.always(responders.status(503))
-    const second = await openPeer(t, `${node2.httpUrl}/peer#${pin}`, AS_OVER_HTTP)
+    const second = await openPeer(t, `${node2.httpUrl}/peer#${pin}`, `${AS_OVER_HTTP}; ${AS_IN_LOCKDOWN}`)
 
     await t.test('fetch the prices that they missed', async () => {
       await until(() => showSameRounds(first, second), 'both pages show the same rounds')
