@@ -25,6 +25,9 @@ UNION ALL
 SELECT ctid::text, false, id, network, number, document, signatures FROM public.network_versions
 ORDER BY number, "isStaged"`
 
+const FIND_NETWORK = `
+SELECT FROM (SELECT network FROM ${staged('networks')} UNION SELECT network FROM public.networks) AS networks WHERE network = $1`
+
 interface StoredVersion {
   readonly place: string
   readonly isStaged: boolean
@@ -40,7 +43,10 @@ interface StoredVersion {
  * @throws {MergeError} with the code `unknown-signers`
  */
 export async function resolveSigners(client: Client, { signers }: MergeTrust): Promise<TrustSettings> {
-  if (!('pin' in signers)) return signers
+  if (!('pin' in signers)) {
+    if (signers.network !== undefined) await requireKnownNetwork(client, signers.network)
+    return signers
+  }
   const { pin, network } = signers
   const chain = buildChain(await readVersions(client), pin)
   if (isErr(chain)) {
@@ -53,6 +59,16 @@ export async function resolveSigners(client: Client, { signers }: MergeTrust): P
   if (network === undefined || network === trusted.network) return trusted
   const problem = `${pin} is a fingerprint of the network ${trusted.network}, not of ${network}`
   throw new MergeError('unknown-signers', `${problem}: correct --network or --pin`)
+}
+
+/** With a misspelled name, all rows would count as those of other networks, whose signers aren't checked. */
+async function requireKnownNetwork(client: Client, network: string): Promise<void> {
+  const { rows } = await client.query(FIND_NETWORK, [network])
+  if (rows.length > 0) return
+  throw new MergeError(
+    'unknown-signers',
+    `neither the database nor the source has a network ${network}: check --network`,
+  )
 }
 
 /** Leaves out the versions that their members haven't signed, and those that don't belong to the trusted network's chain. */

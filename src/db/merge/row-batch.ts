@@ -49,7 +49,7 @@ export type MergeErrorCode =
   | 'several-databases'
   /** The source can't be opened or converted. */
   | 'unreadable'
-  /** The pinned version is neither in the database nor in the source, or later versions contradict each other. */
+  /** The trusted network or version is neither in the database nor in the source, or later versions contradict each other. */
   | 'unknown-signers'
 
 /** Thrown if a source can't be merged at all. */
