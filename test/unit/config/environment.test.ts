@@ -46,6 +46,7 @@ describe('an invalid line in .env', () => {
 
   it("is no error if it has another program's name that resembles ours", () => {
     assert.deepEqual(listProblems('GPG_PRIVATE_KEY=a\nGPT_LOG_LEVEL=b\nPOSTGRES__PORT=1\nGPT_SOURCE: c'), [])
+    assert.notDeepEqual(listProblems('GP__PAIRS: ETH-USD'), [])
   })
 
   it('is an error for Postgres variables', () => {

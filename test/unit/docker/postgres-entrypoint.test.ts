@@ -73,14 +73,16 @@ describe('the postgres service of Docker Compose', () => {
     assert.equal(start('#1')?.['superuser'], '#1')
   })
 
-  it('starts a standby, which cannot set passwords', async (t) => {
-    const { run, start, read, cwd } = await createService(t)
-    const first = start() ?? assert.fail()
-    writeFileSync(`${cwd}/standby.signal`, '')
-    rmSync(`${cwd}/signers/postgres.pgpass`)
-    assert.match(run('', 3), /^public$/m)
-    assert.equal(read('signers/postgres.pgpass'), `postgres:5432:*:postgres:${first['superuser']}\n`)
-  })
+  for (const file of ['standby.signal', 'recovery.signal']) {
+    it(`starts a server with ${file}, which cannot set passwords`, async (t) => {
+      const { run, start, read, cwd } = await createService(t)
+      const first = start() ?? assert.fail()
+      writeFileSync(`${cwd}/${file}`, '')
+      rmSync(`${cwd}/signers/postgres.pgpass`)
+      assert.match(run('', 3), /^public$/m)
+      assert.equal(read('signers/postgres.pgpass'), `postgres:5432:*:postgres:${first['superuser']}\n`)
+    })
+  }
 
   it('opens no port if it cannot set the passwords', async (t) => {
     const { start } = await createService(t)

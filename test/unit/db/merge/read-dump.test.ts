@@ -10,7 +10,7 @@ async function read(dump: string, database?: string) {
   const warnings: string[] = []
   const chunks = Readable.from(Array.from(Buffer.from(dump), (byte) => Buffer.of(byte)))
   const batches = await Array.fromAsync(readDump(chunks, { database, warn: (message) => void warnings.push(message) }))
-  return { lines: batches.flatMap(({ lines }) => lines), columns: batches[0]?.layout.columns, warnings }
+  return { lines: batches.flatMap(({ lines }) => lines), ...batches[0]?.layout, warnings }
 }
 
 describe('readDump', () => {
@@ -21,6 +21,7 @@ describe('readDump', () => {
       `CREATE TABLE "it's${disguised}" ();`,
       `CREATE FUNCTION f() AS $_$ $$ ' ${disguised}$_$;`,
       'CREATE FUNCTION f() BEGIN ATOMIC\n SELECT 1;\n INSERT INTO public.prices VALUES (1);\nEND;',
+      String.raw`\connect it's`,
       `-- Name: it's; Type: TABLE; Schema: shop;`,
       `COPY shop."public.prices" (id) FROM stdin;\n'\nINSERT INTO public.prices VALUES (1);\n\\.`,
       `COPY shop.a ("b;\n\\.${disguised}") FROM stdin;\n\\.`,
@@ -45,6 +46,25 @@ describe('readDump', () => {
       toDump(inserts.map((rest) => `INSERT INTO public.prices VALUES ${rest}`).join('\n')),
     )
     assert.deepEqual([lines, warnings.length], [['1', undefined, undefined, '3'], 1])
+  })
+
+  it("follows the dump's encoding, its setting for backslashes, and the line breaks of Windows", async () => {
+    const dump = toDump(String.raw`SET client_encoding = 'LATIN1';
+SET standard_conforming_strings = off;
+INSERT INTO public.prices VALUES ('a\\b');`)
+    const { lines, encoding } = await read(dump.replaceAll('\n', '\r\n'))
+    assert.deepEqual([lines, encoding], [[String.raw`a\\b`], 'LATIN1'])
+  })
+
+  it('accepts an empty table in a dump that was made with --inserts', async () => {
+    const { lines } = await read(toDump('-- Data for Name: prices; Type: TABLE DATA; Schema: public; Owner: -'))
+    assert.deepEqual(lines, [])
+  })
+
+  it('refuses rows after the last line, and the output of pg_dumpall without its own last line', async () => {
+    const dump = toDump(copyRow('row'))
+    await assert.rejects(read(dump + copyRow('appended')), { code: 'cut-off' })
+    await assert.rejects(read(`-- PostgreSQL database cluster dump\n${dump}`), { code: 'cut-off' })
   })
 
   it('needs a choice between several databases', async () => {
