@@ -29,7 +29,7 @@ import { PendingRowsInMemory } from './pending-rows-in-memory.ts'
 import { RecordingCounters, RecordingLogger } from '../recorders.ts'
 import { SigningHistoryInMemory } from './signing-history-in-memory.ts'
 import { type TestSigner, alice, attestBy, bob, carol, price, statement } from '../protocol/statements.ts'
-import { NO_CHANGE_OBJECTION, NO_RESTART_CHECK, NO_FINAL_ROUNDS } from '../no-guards.ts'
+import { NO_SIGNER_GUARDS, NO_RESTART_CHECK, NO_FINAL_ROUNDS } from '../no-guards.ts'
 
 const curve = createKeyedHashCurve()
 export const attest = attestBy(curve)
@@ -81,7 +81,7 @@ export function createDriver(
   const key = createLocalSigner(curve, signerKey)
   const signer = new Signer(
     { signingHistory: memory, clock, logger },
-    { ...NO_CHANGE_OBJECTION, key, intervalMs: settings.intervalMs },
+    { ...NO_SIGNER_GUARDS, key, intervalMs: settings.intervalMs },
   )
   const published: StatementId[] = []
   /** When missing proposals were requested, on the monotonic clock. */

@@ -23,7 +23,7 @@ import { createKeyedHashCurve } from '../core/keys/keyed-hash-curve.ts'
 import { RecordingCounters, RecordingLogger } from '../recorders.ts'
 import { alice, attestBy, bob, carol, dave, price, statement } from '../protocol/statements.ts'
 import { createNetworkSettings } from '../core/traffic.ts'
-import { NO_CHANGE_OBJECTION, NO_RESTART_CHECK, NO_VERSION_CHECK, NO_FINAL_ROUNDS } from '../no-guards.ts'
+import { NO_SIGNER_GUARDS, NO_RESTART_CHECK, NO_VERSION_CHECK, NO_FINAL_ROUNDS } from '../no-guards.ts'
 
 // Run as a separate process by a test that kills it. This is alice's node with a real disk, and the test acts as its
 // table. It prints the stored rows (`owes` at the start, `kept`, `left`), sent messages (`sent`) and writes (`write`),
@@ -120,7 +120,7 @@ const engine = new Engine(createEngineSettings(settings))
 const key = createLocalSigner(curve, alice)
 const signer = new Signer(
   { signingHistory: memory, clock, logger },
-  { ...NO_CHANGE_OBJECTION, key, intervalMs: settings.intervalMs },
+  { ...NO_SIGNER_GUARDS, key, intervalMs: settings.intervalMs },
 )
 const { pool } = engine
 const publish = (id: StatementId): void => {

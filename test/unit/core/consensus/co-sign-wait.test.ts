@@ -14,7 +14,7 @@ import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { createObservations } from '../../../helpers/core/test-driver.ts'
 import { SigningHistoryInMemory } from '../../../helpers/core/signing-history-in-memory.ts'
 import { OBSERVED_AT, type TestSigner, price, statement, testSigners } from '../../../helpers/protocol/statements.ts'
-import { NO_CHANGE_OBJECTION, NO_RESTART_CHECK } from '../../../helpers/no-guards.ts'
+import { NO_SIGNER_GUARDS, NO_RESTART_CHECK } from '../../../helpers/no-guards.ts'
 
 const signers = testSigners(40)
 const [proposer = assert.fail(), ...others] = signers
@@ -60,7 +60,7 @@ function consider(
   const curve = createKeyedHashCurve()
   const signer = new Signer(
     { signingHistory: history, clock, logger: new RecordingLogger() },
-    { ...NO_CHANGE_OBJECTION, key: createLocalSigner(curve, localSigner), intervalMs: ENGINE_SETTINGS.intervalMs },
+    { ...NO_SIGNER_GUARDS, key: createLocalSigner(curve, localSigner), intervalMs: ENGINE_SETTINGS.intervalMs },
   )
   clock.jumpWall(arrivesAfterMs)
   const received = attest(proposal, proposer)

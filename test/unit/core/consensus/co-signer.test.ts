@@ -31,7 +31,7 @@ import {
   testCurve,
   testSigners,
 } from '../../../helpers/protocol/statements.ts'
-import { NO_CHANGE_OBJECTION, NO_RESTART_CHECK } from '../../../helpers/no-guards.ts'
+import { NO_SIGNER_GUARDS, NO_RESTART_CHECK } from '../../../helpers/no-guards.ts'
 
 const ONE_PERCENT = 10n ** 7n
 const LOCAL_PRICE = price('3000')
@@ -58,7 +58,7 @@ function createCoSigner(observe: LocalObservations['getNearest'] = (pair) => Pro
   const logger = new RecordingLogger()
   const signer = new Signer(
     { signingHistory: history, clock, logger },
-    { ...NO_CHANGE_OBJECTION, key: createLocalSigner(testCurve, bob), intervalMs: INTERVAL_MS },
+    { ...NO_SIGNER_GUARDS, key: createLocalSigner(testCurve, bob), intervalMs: INTERVAL_MS },
   )
   const requests: PriceRequest[] = []
   const settings: CoSignOptions['settings'] = {

@@ -9,7 +9,7 @@ import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { INTERVAL_MS, bob, carol, digest, round, statement, testCurve } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
-import { NO_CHANGE_OBJECTION } from '../../../helpers/no-guards.ts'
+import { NO_SIGNER_GUARDS } from '../../../helpers/no-guards.ts'
 
 const FIRST = statement()
 const LATE = statement({ proposer: carol.address })
@@ -24,7 +24,7 @@ async function start(t: TestContext, { directory = '', isNew = true, key = LOCAL
   const disk = new NodeDisk({ clock, logger }, { directory })
   defer(t, () => disk.close())
   const signingHistory = disk.openSigningHistory(bob.address, { isNew })
-  const signer = new Signer({ clock, logger, signingHistory }, { ...NO_CHANGE_OBJECTION, key, intervalMs: INTERVAL_MS })
+  const signer = new Signer({ clock, logger, signingHistory }, { ...NO_SIGNER_GUARDS, key, intervalMs: INTERVAL_MS })
 
   /** Returns `signed`, or the code of the objection. */
   async function sign(proposal: PriceStatement) {

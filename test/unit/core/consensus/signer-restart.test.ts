@@ -22,7 +22,7 @@ import {
   testCurve,
 } from '../../../helpers/protocol/statements.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
-import { NO_CHANGE_OBJECTION } from '../../../helpers/no-guards.ts'
+import { NO_SIGNER_GUARDS } from '../../../helpers/no-guards.ts'
 
 const START_MS = OBSERVED_AT + 5_000
 const proposal = statement({ proposer: bob.address })
@@ -35,7 +35,7 @@ function restart(...recorded: readonly Attestation[]) {
   history.record(recorded)
   const components = { signingHistory: history, clock, logger: new RecordingLogger() }
   const signer = new Signer(components, {
-    ...NO_CHANGE_OBJECTION,
+    ...NO_SIGNER_GUARDS,
     key: createLocalSigner(testCurve, bob),
     intervalMs: INTERVAL_MS,
   })

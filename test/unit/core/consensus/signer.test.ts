@@ -21,7 +21,7 @@ import {
   round,
   statement,
 } from '../../../helpers/protocol/statements.ts'
-import { NO_CHANGE_OBJECTION } from '../../../helpers/no-guards.ts'
+import { NO_SIGNER_GUARDS } from '../../../helpers/no-guards.ts'
 
 interface Options {
   readonly curve?: Secp256k1
@@ -41,7 +41,7 @@ function createSigner({
   const history = new SigningHistoryInMemory()
   history.completeFromMs = completeFromMs
   const logger = new RecordingLogger()
-  const signer = new Signer({ signingHistory: history, clock, logger }, { ...NO_CHANGE_OBJECTION, key, intervalMs })
+  const signer = new Signer({ signingHistory: history, clock, logger }, { ...NO_SIGNER_GUARDS, key, intervalMs })
   const sign = (one: PriceStatement, knownSignatures: SignatureSet = new Map()) =>
     signer.sign({ id: digest(one), statement: one, knownSignatures })
   return { clock, history, logger, signer, sign }
