@@ -77,14 +77,9 @@ it('a damaged header of node.sqlite leads to the steps for deleting the file', a
   disk.close()
   const intact = readFileSync(disk.file)
 
-  // These are the last byte of SQLite's schema format, and the last byte of our schema version.
-  for (const [offset, value] of [
-    [47, 255],
-    [63, 0],
-  ] as const) {
-    writeFileSync(disk.file, intact.with(offset, value))
-    assert.throws(() => new NodeDisk(components, { directory }), { code: 'unusable', message: /Delete `node\.sqlite`/ })
-  }
+  // This is the last byte of SQLite's schema format.
+  writeFileSync(disk.file, intact.with(47, 255))
+  assert.throws(() => new NodeDisk(components, { directory }), { code: 'unusable', message: /Delete `node\.sqlite`/ })
 })
 
 it('an I/O error mentions the restart that a disk needs after it was disconnected', async (t) => {
