@@ -68,6 +68,7 @@ export function createLostDaysCheck(components: LostDaysComponents, options: Los
   const check = createDatabaseCheck(components, {
     question: 'the database has lost old prices',
     intervalMs: HOUR_MS,
+    runsWithHealthCheck: false,
     findProblem,
   })
   return {

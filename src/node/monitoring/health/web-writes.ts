@@ -12,6 +12,7 @@ export function createWebWritesCheck(components: WebWritesComponents, databaseNa
   return createDatabaseCheck(components, {
     question: 'a web API may write to the tables',
     intervalMs: 10 * MINUTE_MS,
+    runsWithHealthCheck: true,
     async findProblem() {
       const roles = new Set((await components.findWebGrants()).map(({ role }) => role))
       if (roles.size === 0) return undefined

@@ -10,7 +10,12 @@ it('a database check that is requested during an older query is repeated within 
   const results = [undefined, 'a view is missing']
   const { check, getProblem } = createDatabaseCheck(
     { clock, logger: new RecordingLogger() },
-    { question: 'views are missing', intervalMs: HOUR_MS, findProblem: () => Promise.resolve(results.shift()) },
+    {
+      question: 'views are missing',
+      intervalMs: HOUR_MS,
+      runsWithHealthCheck: false,
+      findProblem: () => Promise.resolve(results.shift()),
+    },
   )
   await Promise.all([check(), check()])
   assert.equal(getProblem(), undefined)
