@@ -34,7 +34,7 @@ export function createExtraSignatureWarning(logger: Logger, getRules: PriceRules
     logger.warn(
       `a row is also signed by ${formatList(unlistedKeys)}, which the network does not list. Its price is valid and needs no ` +
         "repair. If a node that accepts any signer writes to this database, give it the network's list. Further such rows are not logged",
-      { id: row.id },
+      { id: row.id ?? undefined },
     )
   }
 }

@@ -1,6 +1,6 @@
 import type { Clock } from '../../lib/clock.ts'
 import type { Components } from '../../lib/components.ts'
-import type { Logger } from '../../lib/logger.ts'
+import type { LogFields, Logger } from '../../lib/logger.ts'
 import { ScheduledTask } from '../../lib/scheduled-task.ts'
 import { throttleWarnings } from '../../lib/throttle-warnings.ts'
 import { type BucketOptions, TokenBucket } from '../../lib/token-bucket.ts'
@@ -180,7 +180,7 @@ export class UnknownPeerBudget {
 
   #recordShortage(connection: MeteredConnection): void {
     const nowMs = this.#nowMs()
-    const fields = { peer: this.#waiting.get(connection)?.peerId, waitingConnections: this.#waiting.size }
+    const fields: LogFields = { peer: this.#waiting.get(connection)?.peerId, waitingConnections: this.#waiting.size }
     const isNew = nowMs - this.#shortage.untilMs > SHORTAGE_GAP_MS
     this.#shortage = { fromMs: isNew ? nowMs : this.#shortage.fromMs, untilMs: nowMs }
     if (isNew) this.#logger.debug('the unknown peers have used up their budget', fields)

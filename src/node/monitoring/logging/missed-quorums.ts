@@ -1,5 +1,5 @@
 import type { StatementSnapshot } from '../../../core/consensus/statement-state.ts'
-import type { Logger } from '../../../lib/logger.ts'
+import type { LogFields, Logger } from '../../../lib/logger.ts'
 import { formatList } from '../../../lib/text.ts'
 import type { Address } from '../../../protocol/address.ts'
 import { type SettingsByRound, formatSignerLabel } from '../../../protocol/network.ts'
@@ -39,7 +39,7 @@ export function logMissedQuorums(missed: readonly MissedQuorum[], context: Misse
   const { logger } = context
   for (const [round, statements] of Map.groupBy(missed, ({ statement }) => statement.round)) {
     const mostSigned = statements.reduce((best, next) => (next.signatures.size > best.signatures.size ? next : best))
-    const fields = { ...getLogFields(mostSigned), round }
+    const fields: LogFields = { ...getLogFields(mostSigned), round }
     if (statements.length === 1) {
       logger.warn(explainStatement(mostSigned, context), fields)
       continue
@@ -50,8 +50,8 @@ export function logMissedQuorums(missed: readonly MissedQuorum[], context: Misse
   }
 }
 
-function getLogFields({ id, signatures, refusals }: MissedQuorum): Record<string, unknown> {
-  return { id, signers: [...signatures.keys()], refusedBy: [...refusals.keys()] }
+function getLogFields({ id, signatures, refusals }: MissedQuorum): LogFields {
+  return { id, signerAddresses: [...signatures.keys()], refusedBy: [...refusals.keys()] }
 }
 
 function explainStatement({ statement, signatures, refusals }: MissedQuorum, context: MissedQuorumContext): string {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { PassThrough, Writable } from 'node:stream'
 import { describe, it } from 'node:test'
 import { InvalidDataError } from '../../../../../src/lib/errors.ts'
+import type { LogFields } from '../../../../../src/lib/logger.ts'
 import { SecretValue } from '../../../../../src/lib/secrets/secret-value.ts'
 import { type LoggerOptions, createLogger } from '../../../../../src/node/monitoring/logging/logger.ts'
 import { VERSION } from '../../../../../src/version.ts'
@@ -71,7 +72,7 @@ describe('a log record', () => {
 
   it('keeps its standard fields when additional fields have the same names', () => {
     const { logger, readRecords } = createTestLogger()
-    logger.info('sentence', { msg: 1, time: 2, level: 3, part: 4 })
+    logger.info('sentence', { msg: 1, time: 2, level: 3, part: 4 } as LogFields)
     const [record] = readRecords()
     assert.deepEqual([record?.['msg'], record?.['level'], record?.['msg_']], ['sentence', 'info', 1])
   })
@@ -81,8 +82,8 @@ describe('a log record', () => {
     piped.logger.info('x')
     assert.match(piped.readText(), /^\{/)
     const stream = Object.assign(new PassThrough(), { isTTY: true })
-    createLogger({ stream, clock: new ManualClock() }, { level: 'info', format: 'auto' }).info('x', { a: 1 })
-    assert.match(String(stream.read()), /^\d\d:\d\d:\d\d INFO {2}x {2}a=1\n$/)
+    createLogger({ stream, clock: new ManualClock() }, { level: 'info', format: 'auto' }).info('x', { rows: 1 })
+    assert.match(String(stream.read()), /^\d\d:\d\d:\d\d INFO {2}x {2}rows=1\n$/)
   })
 
   it('can contain values that JSON does not support', () => {
@@ -107,12 +108,12 @@ describe('a log record', () => {
         throw new Error('no')
       },
     }
-    logger.info('one', fields)
-    logger.info('two', { throwing })
+    logger.info('one', fields as unknown as LogFields)
+    logger.info('two', { throwing } as LogFields)
     const [one, two] = readRecords()
     assert.deepEqual(
       [one?.['big'], one?.['nan'], one?.['map'], one?.['set'], one?.['bytes']],
-      ['10', 'NaN', { k: '1' }, [1], '0x01ff'],
+      ['10', null, { k: '1' }, [1], '0x01ff'],
     )
     assert.equal(two?.['msg'], 'two')
   })
@@ -125,6 +126,31 @@ describe('a log record', () => {
     const verbose = createTestLogger({ level: 'debug' })
     verbose.logger.error('x', { error })
     assert.match(verbose.readText(), /logger\.test\.ts/)
+  })
+
+  it('accepts only known fields, each with its one type', () => {
+    const { logger, readRecords } = createTestLogger()
+    // @ts-expect-error This field is a number.
+    logger.debug('x', { signers: ['0x01'] })
+    // @ts-expect-error This field has no declared type.
+    logger.debug('x', { undeclared: 1 })
+    logger.info('x', { signers: 1, seconds: Infinity })
+    assert.equal(readRecords()[0]?.['seconds'], null)
+  })
+
+  it('gives an error the same shape, whatever was thrown', () => {
+    const { logger, readRecords } = createTestLogger({ level: 'debug' })
+    logger.warn('x', { error: 'refused' })
+    assert.deepEqual(readRecords()[0]?.['error'], { message: 'refused' })
+
+    const error = new AggregateError([7], 'outer', { cause: { password: 'hunter2' } })
+    logger.warn('x', { error: Object.assign(error, { code: 23, stack: undefined }) })
+    assert.deepEqual(readRecords()[0]?.['error'], {
+      message: 'outer',
+      code: '23',
+      cause: { message: '{"password":"[redacted]"}' },
+      errors: [{ message: '7' }],
+    })
   })
 
   it('contains the version and the stack traces of a bug, at any level', () => {
@@ -167,7 +193,7 @@ describe('a log record', () => {
       deep: { networkKey: 'hunter2', list: [url], PASSWORD: 'hunter2' },
       wrapped: new SecretValue('hunter2'),
       error: new Error(`refused by ${url}`, { cause: new Error(url) }),
-    })
+    } as LogFields)
     const line = readText()
     assert.ok(!line.includes('hunter2'), line)
     assert.ok(line.includes('postgres://user:[redacted]@host/db'), line)
