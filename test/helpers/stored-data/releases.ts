@@ -37,6 +37,11 @@ export const STORED_RELEASES: Readonly<Record<string, StoredRelease>> = {
     files: ['archive', 'valued table', 'mapping', 'backup'],
     backupFlags: ['--without-database'],
   },
+  '3.0.0': {
+    commit: '8b21415e5',
+    files: ['archive', 'valued table', 'mapping', 'backup'],
+    backupFlags: ['--without-database'],
+  },
 }
 
 /** What the release has reported about its node. It is saved as `facts.json`. */
