@@ -4,26 +4,21 @@ import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { createControlClient } from '../../src/agreements/members/control-socket.ts'
 import { removeMembers } from '../../src/cli/commands/manage/propose-change.ts'
-import { readPinnedVersions } from '../../src/cli/connect/pinned-versions.ts'
 import { toHex } from '../../src/protocol/hex.ts'
-import { createTrust } from '../../src/protocol/trust/trust.ts'
 import { INTERVAL_MS, PATIENCE, expectPricesFromAll } from '../helpers/cluster/member-steps.ts'
 import { MemberMachine } from '../helpers/cluster/mixed-network.ts'
 import { THIS_VERSION, buildRelease } from '../helpers/cluster/release.ts'
 import { startCoinbaseMock } from '../helpers/core/sources/coinbase-mock.ts'
 import { createTestDatabase } from '../helpers/db/postgres.ts'
 import { defer } from '../helpers/defer.ts'
-import { round, testSigner, testSigners } from '../helpers/protocol/statements.ts'
+import { testSigner, testSigners } from '../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 import { until } from '../helpers/until.ts'
 
-/** This raises the quorum from 3 to 4. */
-const ADD_FIFTH = ['members', 'add', testSigner(9).address]
-
-/** Starts statically configured signers. The last one runs a release that doesn't always sign the current settings first. */
-async function startNetwork(t: TestContext, size = 4, lastRelease = '2.0.0'): Promise<readonly MemberMachine[]> {
-  const keys = testSigners(size)
-  const release = await buildRelease(lastRelease)
+/** Starts two statically configured signers. The second runs a release that doesn't always sign the current settings first. */
+async function startNetwork(t: TestContext): Promise<readonly MemberMachine[]> {
+  const keys = testSigners(2)
+  const release = await buildRelease('3.0.0')
   const source = await startCoinbaseMock()
   defer(t, () => source.close())
   const machines: MemberMachine[] = []
@@ -36,7 +31,7 @@ async function startNetwork(t: TestContext, size = 4, lastRelease = '2.0.0'): Pr
       GP_PRIVATEKEY: toHex(privateKey.reveal()),
       GP_NETWORK: 'acme',
       GP_SIGNERS: keys.map(({ address }) => address).join(),
-      GP_MINIMUMSIGNERCOUNT: `${Math.min(size, 3)}`,
+      GP_MINIMUMSIGNERCOUNT: '2',
       GP_FETCHPRICEINTERVAL: `${INTERVAL_MS / 1_000}`,
       GP_QUIETPERIOD: '1',
       GP_BOOTSTRAPADDR: addresses.join(),
@@ -82,34 +77,9 @@ function waitForQuorum(machine: MemberMachine, quorum: number) {
   return until(findStoredChange, `${machine.name} has stored the change`, PATIENCE)
 }
 
-/** Waits for the fifth member, and returns the quorum that verifiers then require before the first version. */
-async function readEarlierQuorum(machine: MemberMachine): Promise<number> {
-  const pin = await waitForQuorum(machine, 4)
-  const versions = await readPinnedVersions(pin, { database: await machine.getDatabaseUrl() })
-  return createTrust(versions).at(round(1)).minimumSigners
-}
-
-describe("a static network's first change of the quorum, with one operator on 2.0.0", { timeout: 3_600_000 }, () => {
-  it('keeps the earlier quorum if that operator approves after the others have signed the settings', async (t) => {
-    const machines = await startNetwork(t)
-    const [oslo = assert.fail(), lima = assert.fail(), pune = assert.fail(), released = assert.fail()] = machines
-    assert.deepEqual(await runInTurn(ADD_FIFTH, [oslo, lima, pune, released, oslo], machines), [1, 1, 0, 0, 0])
-    for (const machine of machines) assert.equal(await readEarlierQuorum(machine), 3)
-    await expectPricesFromAll(machines)
-  })
-
-  it('completes if that operator proposes it while the others are signing the settings', async (t) => {
-    const machines = await startNetwork(t)
-    const [oslo = assert.fail(), lima = assert.fail(), , released = assert.fail()] = machines
-    assert.deepEqual(await runInTurn(ADD_FIFTH, [oslo, lima, released, oslo, lima], machines), [1, 1, 0, 0, 0])
-    for (const machine of machines) assert.equal(await readEarlierQuorum(machine), 4)
-    await expectPricesFromAll(machines)
-  })
-})
-
 describe('two static signers with a quorum of 2, of which one leaves', { timeout: 3_600_000 }, () => {
   it("doesn't let the removed key sign earlier prices alone, even if it proposes the removal on 3.0.0", async (t) => {
-    const machines = await startNetwork(t, 2, '3.0.0')
+    const machines = await startNetwork(t)
     const [stayer = assert.fail(), leaver = assert.fail()] = machines
     const leavingKey = testSigner(2).address
     const removal = ['members', 'remove', leavingKey, '--minimum', '1']

@@ -153,9 +153,9 @@ async function request(url: string) {
   return { status: response.status, headers: Object.fromEntries(headers), body: await parseBody(response) }
 }
 
-/** The stored prices are stale, so this version serves them as the latest only with a parameter that release 2.0 rejects. */
-function toUrl({ url, program }: MemberMachine, target: string): string {
-  if (program !== THIS_VERSION || !target.startsWith('/v1/prices/latest')) return `${url}${target}`
+/** The stored prices are stale, so a node serves them as the latest only with `maxAgeMs`. */
+function toUrl({ url }: MemberMachine, target: string): string {
+  if (!target.startsWith('/v1/prices/latest')) return `${url}${target}`
   return `${url}${target}${target.includes('?') ? '&' : '?'}maxAgeMs=${MAX_AGE_LIMIT_MS}`
 }
 

@@ -4,8 +4,6 @@ import { parse } from 'yaml'
 import { DEFAULT_RELEASE, RELEASE_COMMITS } from '../../helpers/cluster/release.ts'
 import { readRepositoryFile } from '../../helpers/documents.ts'
 
-const LAST_RELEASE_BEFORE_CHANGELOG = '2.0.0'
-
 interface Job {
   readonly needs?: string | readonly string[]
   readonly permissions?: Readonly<Record<string, string>>
@@ -13,8 +11,7 @@ interface Job {
 
 describe('the test with the previous release', () => {
   it('uses the release before this one, or this one once it is published, and needs no tag', () => {
-    const entries = readRepositoryFile('CHANGELOG.md').match(/(?<=^## )\d\S+/gm) ?? assert.fail()
-    const releases = [...entries, LAST_RELEASE_BEFORE_CHANGELOG]
+    const releases = readRepositoryFile('CHANGELOG.md').match(/(?<=^## )\d\S+/gm) ?? assert.fail()
     assert.ok(
       releases.slice(0, 2).includes(DEFAULT_RELEASE),
       'update DEFAULT_RELEASE in test/helpers/cluster/release.ts',

@@ -38,7 +38,7 @@ describe("a static network's first change", () => {
     assert.equal(findSettingsToAdopt(testNetwork(3, 4), addition), undefined)
   })
 
-  it('joins an operator who has proposed it already, as one with release 2.0 does', () => {
+  it('joins an operator who has proposed it already', () => {
     const pending = [testPendingChange({ id: getChangeId(addition), change: addition })]
     assert.equal(findSettingsToAdopt({ ...four, pending }, addition), undefined)
   })
