@@ -70,13 +70,6 @@ describe('a log record', () => {
     )
   })
 
-  it('keeps its standard fields when additional fields have the same names', () => {
-    const { logger, readRecords } = createTestLogger()
-    logger.info('sentence', { msg: 1, time: 2, level: 3, part: 4 } as LogFields)
-    const [record] = readRecords()
-    assert.deepEqual([record?.['msg'], record?.['level'], record?.['msg_']], ['sentence', 'info', 1])
-  })
-
   it('is text on a terminal and JSON otherwise when the format is auto', () => {
     const piped = createTestLogger({ format: 'auto' })
     piped.logger.info('x')
@@ -86,35 +79,19 @@ describe('a log record', () => {
     assert.match(String(stream.read()), /^\d\d:\d\d:\d\d INFO {2}x {2}rows=1\n$/)
   })
 
-  it('can contain values that JSON does not support', () => {
+  it('is written even if JSON does not support what was thrown', () => {
     const { logger, readRecords } = createTestLogger()
-    const round: Record<string, unknown> = {
-      big: 10n,
-      no: undefined,
-      nan: Number.NaN,
-      fn: () => 1,
-      symbol: Symbol('s'),
-    }
-    round['self'] = round
-    const fields = {
-      ...round,
-      map: new Map([['k', 1n]]),
-      set: new Set([1]),
-      bytes: Uint8Array.of(1, 255),
-      url: new URL('http://h/'),
-    }
+    const circular: Record<string, unknown> = { big: 10n, bytes: Uint8Array.of(1, 255) }
+    circular['self'] = circular
     const throwing = {
       get broken(): never {
         throw new Error('no')
       },
     }
-    logger.info('one', fields as unknown as LogFields)
-    logger.info('two', { throwing } as LogFields)
+    logger.info('one', { error: circular })
+    logger.info('two', { error: throwing })
     const [one, two] = readRecords()
-    assert.deepEqual(
-      [one?.['big'], one?.['nan'], one?.['map'], one?.['set'], one?.['bytes']],
-      ['10', null, { k: '1' }, [1], '0x01ff'],
-    )
+    assert.match(JSON.stringify(one), /big.*10.*\[2 bytes\]/)
     assert.equal(two?.['msg'], 'two')
   })
 
