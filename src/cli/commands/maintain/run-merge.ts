@@ -53,8 +53,11 @@ export function showMergeProgress(): MergeProgressBar {
     update({ step, rowCount, totalCount }) {
       if (step === 'reading' && isReadingFile) return
       // The estimate of the remaining time would include the earlier steps, so there is no fraction.
-      const total = totalCount === undefined ? 'rows' : `of ${formatCount(totalCount, 'new row')}`
-      bar.update(undefined, () => `${step}: ${rowCount.toLocaleString('en')} ${total}`)
+      const count =
+        totalCount === undefined
+          ? formatCount(rowCount, 'row')
+          : `${rowCount.toLocaleString('en')} of ${formatCount(totalCount, 'new row')}`
+      bar.update(undefined, () => `${step}: ${count}`)
     },
     updateBytes(byteCount, totalBytes) {
       isReadingFile = totalBytes !== undefined && byteCount < totalBytes
