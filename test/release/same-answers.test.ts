@@ -16,6 +16,7 @@ import {
 } from '../helpers/cluster/stored-history.ts'
 import { startCoinbaseMock } from '../helpers/core/sources/coinbase-mock.ts'
 import { createTestDatabase } from '../helpers/db/postgres.ts'
+import { makePastRoundsFinal } from '../helpers/db/price-tables.ts'
 import { defer } from '../helpers/defer.ts'
 import { testSigner } from '../helpers/protocol/statements.ts'
 import { WITHOUT_OPENSSL, createAuthority } from '../helpers/protocol/timestamp-authority.ts'
@@ -216,6 +217,8 @@ it('this version gives the same answers as the earlier release', { skip: WITHOUT
   const machine = await MemberMachine.create(t, options)
   await machine.run(['migrate'])
   await storeHistory(database, machine.dataDir, authority)
+  // A node that has just started refuses to list overdue rounds that aren't final.
+  await makePastRoundsFinal(database)
 
   const before = await collectAnswers(t, machine, authority.rootFile)
   machine.program = THIS_VERSION
