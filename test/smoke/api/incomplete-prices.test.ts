@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { NodeApi } from '../../../src/cli/connect/node-api.ts'
 import { systemClock } from '../../../src/lib/clock.ts'
+import { formatUtcTime } from '../../../src/lib/text.ts'
 import { HOUR_MS, MINUTE_MS } from '../../../src/lib/time.ts'
 import { computeFinalTimeMs } from '../../../src/protocol/finality.ts'
 import { getRoundAt } from '../../../src/protocol/statement.ts'
@@ -89,9 +90,15 @@ describe('a download of a period', () => {
     const download = async (period: string) => (await request(`/v1/rounds?format=csv&${period}`)).status
 
     assert.equal(await download(`from=${toTime(0)}`), 503)
-    assert.equal(await download(`from=${toTime(5)}&to=${toTime(6)}`), 503)
+    const { status, body } = await request(`/v1/rounds?from=${toTime(5)}&to=${toTime(6)}`)
+    assert.deepEqual([status, body.includes(formatUtcTime(Date.parse(toTime(5))))], [503, true])
     assert.equal(await download(`from=${toTime(0)}&to=${toTime(1)}`), 200, 'all rounds are final')
     assert.equal(await download(`from=${toTime(19)}`), 200, 'no round is overdue')
+
+    await database.query('UPDATE signer_quiet_periods SET final_until = $1', [toTime(19)])
+    assert.equal(await download(`from=${toTime(0)}`), 200, 'all overdue rounds are final')
+
+    await database.query('UPDATE signer_quiet_periods SET final_until = $1', [toTime(1)])
     skipTime(2 * MINUTE_MS)
     assert.equal(await download(`from=${toTime(0)}`), 200, 'the network has had an outage')
   })

@@ -66,6 +66,10 @@ describe("a real node's API", () => {
     })
     assert.deepEqual([described.signers?.toSorted(), described.client?.signers?.toSorted()], [signers, signers])
     for (const path of ['/readyz', '/healthz']) assert.equal(await getStatus(node, path), 503, path)
+    // The node has just started, so it may have yet to sync the rounds whose deadline has passed.
+    const startMs = network.clock.now().wallMs
+    const download = (fromMs: number) => getStatus(node, `/v1/rounds?from=${new Date(fromMs).toISOString()}`)
+    assert.deepEqual([await download(startMs - 5 * intervalMs), await download(startMs)], [503, 200])
 
     // A round and two quiet periods take 100 s, and the margin is 120 s. With the default rounds, both prices would be current.
     const table = openPriceTable(database, { intervalMs })
