@@ -22,8 +22,8 @@ import { readPostgresFolder, readTarRows } from './postgres-copy.ts'
 import { gunzipIfCompressed } from './tar-stream.ts'
 import { BLOCK_SIZE, isTarHeader } from './tar-tail.ts'
 
-/** A URL, or libpq's `name=value` format. */
-const CONNECTION_STRING = /^\s*(?:[\w+]+:\/\/|\w+\s*=)/
+/** A URL, libpq's `name=value` format, or a URL without its scheme, whose password must not be printed as the name of a missing file. */
+const CONNECTION_STRING = /^\s*(?:[\w+]+:\/\/|\w+\s*=|[^/]*:.*@)/
 /** The first bytes of pg_dump's custom format. */
 const CUSTOM_FORMAT = 'PGDMP'
 /** The first file in pg_dump's formats `directory` and `tar`. */
