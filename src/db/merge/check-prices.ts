@@ -51,8 +51,8 @@ export async function checkPrices(rows: StagedRows, check: PriceCheck): Promise<
 }
 
 async function countBlocks({ client }: StagedRows): Promise<Record<RowTable, number>> {
-  const countOf = (table: RowTable): string => `(pg_relation_size('${staged(table)}') / 8192)::float8 AS ${table}`
-  const { rows } = await client.query<Record<RowTable, number>>(`SELECT ${ROW_TABLES.map(countOf).join(', ')}`)
+  const counts = ROW_TABLES.map((table) => `(pg_relation_size('${staged(table)}') / 8192)::float8 AS ${table}`)
+  const { rows } = await client.query<Record<RowTable, number>>(`SELECT ${counts.join(', ')}`)
   return rows[0] as Record<RowTable, number>
 }
 
