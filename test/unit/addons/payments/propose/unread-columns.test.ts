@@ -264,6 +264,7 @@ describe('a saved answer', () => {
       ['Customer', 'Ada', 'Ada'],
       ['Last name', 'Lovelace'],
       ['Ospite', 'Sara Conti', 'Luca Greco'],
+      ['Ospite', 'Sara Conti', 'Sara Conti', 'Luca'],
       ['Contact', 'ada@example.com'],
     ]) {
       const table = createTable(header, ...names)
@@ -272,8 +273,12 @@ describe('a saved answer', () => {
       assert.equal((await listUnread(table, { mapping }))?.length, 1)
       assert.match(await readOutcomes(table, { mapping, ignore: header }), /^1/)
     }
-    const labels = await saveMapping(createTable('Method', 'Gift Card', 'Gift Card'), { ignore: 'Method' })
-    assert.deepEqual(readIgnore(labels)['Method'], ['gift card'])
+  })
+
+  it('has no name that is a part of a remark or a footnote, but has capitalized headings', async () => {
+    const table = `${createTable('Info', 'Logo for Sara Conti', 'Flyer', 'Poster')}\nOther Sales\n@4;4;Flyer\nAsk Luca Greco`
+    const ignore = readIgnore(await saveMapping(table, { ignore: 'Info,headings,footnotes' }))
+    assert.deepEqual(ignore, { 'titles-and-sheets': [], Info: ['flyer', 'poster'], headings: ['other sales'] })
   })
 
   it('covers another month, but not the word "out"', async () => {
