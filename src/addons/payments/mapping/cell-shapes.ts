@@ -8,8 +8,10 @@ import { HEADERS, normalizeText } from '../cells/vocabulary.ts'
 import type { Column } from '../files/columns.ts'
 
 const UUID = String.raw`[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}`
-/** A hash or an address. Unless it is hexadecimal, it must be longer than a word with a number, like `STORNO20261214`. */
-const HASH = String.raw`0x[\da-f]+|\b(?=[a-z]{0,64}\d)(?:[a-z\d]{26,}|[\da-f]{16,}\b)`
+/** A reference such as `INV2026121400017CANCELED`. In a hash, the digits are scattered instead. */
+const WORDS_WITH_NUMBER = String.raw`[a-z]*\d{4,}(?:[a-z]+\d+)?[a-z]*\b`
+/** A hash or an address. Unless it is hexadecimal, it must be longer than a word with a number, like `STORNO14`. */
+const HASH = String.raw`0x[\da-f]+|\b(?=[a-z]{0,64}\d)(?:(?!${WORDS_WITH_NUMBER})[a-z\d]{26,}|[\da-f]{16,}\b)`
 const IDENTIFIERS = new RegExp([UUID, HASH].join('|'), 'gi')
 /** Matches the commonest kind of cell that never repeats, for which the other tests would be a waste of time. */
 const PLAIN_HASH = /^0x[\da-f]+$/i

@@ -47,6 +47,7 @@ describe('an unread column', () => {
       ['Sat, 7 Nov 2026', 'Sun, 8 Nov 2026'],
       ['5 Nov 2026', '2026-12-01 10:00'],
       [`0x${'a'.repeat(64)}`, `0x${'1'.repeat(64)}`],
+      ['1A1zP1eP5QGefi2DMPTfTL5SLmv7DivfNa', 'bc1qar0srrr7xfkvy5l643lydnw9re59gtzzwf5mdq'],
     ]) {
       assert.equal(await readOutcomes(createTable('Info', ...cells), { time: 'Date', amount: 'ETH' }), '1, 2')
     }
@@ -67,6 +68,8 @@ describe('an unread column', () => {
       ['Info', '*'],
       ['Info', 'repris@example.com'],
       ['Info', 'STORNIERUNG20261214'],
+      ['Info', 'INV2026121400017CANCELEDBYCUSTOMER'],
+      ['Info', 'RECHNUNG2026NR17STORNIERTVOMKUNDEN'],
       ['Info', 'NIL 0'],
     ]) {
       assert.equal(
