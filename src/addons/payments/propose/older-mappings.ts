@@ -37,7 +37,7 @@ export function needsAnswerWithOlderMapping(unread: UnreadColumn, sheet: Payment
   if (isSignificant || new Set(listedCells.map(getListedShape)).size > 1) return true
 
   // A heading, or a remark in brackets, differs from the rows that have none.
-  const cells = listCells(unread)
+  const cells = listCells(unread).filter(({ isInDecidedRow }) => isInDecidedRow !== true)
   return cells.length < listSheets(cells).flatMap(listUndecidedPayments).length && !hasKeywords(name, sheet)
 }
 

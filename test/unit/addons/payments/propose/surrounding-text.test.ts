@@ -75,7 +75,7 @@ describe('a heading between the rows', () => {
 
   it('can be accepted, or decided row by row', async () => {
     assert.equal(await readOutcomes(TABLE, { ignore: 'headings' }), 'no-amount, 1, no-amount, 2, 3')
-    assert.deepEqual(await listUnread(TABLE, { row: ['5=out', '6=skip'] }), ['headings:ventes'])
+    assert.deepEqual(await listUnread(TABLE, { row: ['5=skip', '6=skip'] }), ['headings:ventes'])
   })
 
   it('keeps its treatment next month, when only a new heading is shown', async () => {

@@ -114,6 +114,12 @@ describe('an unread column', () => {
     assert.equal(await readOutcomes(createTable('Status;Info', 'paid;', 'failed;b')), '1, no-payment')
   })
 
+  it('includes a row with a direction from --row, whose text is not accepted for next month', async () => {
+    const row = ['3=out']
+    assert.deepEqual(await listUnread(DIRECTIONS, { row }), ['sens:sortie | sens:entree'])
+    assert.deepEqual(readIgnore(await saveMapping(DIRECTIONS, { row, ignore: 'Sens' }))['Sens'], ['entree'])
+  })
+
   it('is shown uncut, however long its cells and its list are', async () => {
     const long = `${'very '.repeat(400)}late`
     const remarks = Array.from({ length: 400 }, (_, index) => `remarque ${createWord(index)}`)
@@ -342,6 +348,12 @@ describe('a mapping of release 3.0.0', () => {
       assert.equal(await readOutcomes(table, { mapping: createMapping(ignore) }), '1, 2')
       assert.match(await listCautions(table, { mapping: createMapping(ignore) }), shown)
     }
+  })
+
+  it('raises no question about a row that it gives a direction', async () => {
+    const table = { time: 'Date', amounts: [{ column: 'ETH' }], rows: [{ row: 3, treat: 'out' }], ignore: {} }
+    const mapping = JSON.stringify({ version: 1, tables: [table] })
+    assert.equal(await readOutcomes(DIRECTIONS, { mapping }), '1, -2, 3')
   })
 
   it('still raises the questions that it raised then', async () => {
