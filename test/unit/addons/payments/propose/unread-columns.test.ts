@@ -290,6 +290,13 @@ describe('a saved answer', () => {
     assert.deepEqual(ignore, { 'titles-and-sheets': [], Info: ['flyer', 'poster'], headings: ['other sales'] })
   })
 
+  it("doesn't have a total's label from a column of names, which is shown like any other", async () => {
+    const table = `${createTable('Client', 'Roy', 'Roy')}\n;3;Total impayés`
+    const options = { ignore: 'Client' }
+    assert.match((await readError(table, options)).message, /Total impayés/)
+    assert.equal(readIgnore(await saveMapping(table, { ignore: 'Client,footnotes' }))['footnotes'], undefined)
+  })
+
   it('covers another month, but not the word "out"', async () => {
     const mapping = await saveMapping(createTable('Info', 'Rent November'), { ignore: 'Info' })
     assert.equal(await readOutcomes(createTable('Info', 'Rent December'), { mapping }), '1')
