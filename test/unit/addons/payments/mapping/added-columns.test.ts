@@ -33,6 +33,19 @@ describe('a column that a saved mapping has not seen', () => {
     assert.equal(await readOutcomes(december.replace('0.5', ''), { mapping }), '4')
   })
 
+  it('raises a question if it has the amounts of other rows, which can then count as sent', async () => {
+    const mapping = await saveMapping('Date;ETH\n@1;1')
+    const december = 'Date;ETH;Uscite\n@4;4;\n@5;;1'
+    const { questions } = await readError(december, { mapping })
+    assert.deepEqual(
+      questions.map(({ option, answers }) => [option, answers]),
+      [['out', ['Uscite', 'none']]],
+    )
+    assert.equal(await readOutcomes(december, { mapping, out: 'none' }), '4, no-amount')
+    const extended = await saveMapping(december, { mapping, out: 'Uscite' })
+    assert.equal(await readOutcomes(december, { mapping: extended }), '4, -1')
+  })
+
   it('raises it with a mapping of an earlier release too', async () => {
     const table = { header: ['Date', 'ETH'], time: 'Date', amounts: [{ column: 'ETH' }] }
     const mapping = JSON.stringify({ version: 1, tables: [table] })
