@@ -2,7 +2,9 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { type AddedCell, type Spreadsheet, formatCell } from '../../../../../../src/addons/payments/files/grid.ts'
 import { openSpreadsheet } from '../../../../../../src/addons/payments/files/open-spreadsheet.ts'
+import { locateParts } from '../../../../../../src/addons/payments/files/xlsx/parts.ts'
 import { applyEdits } from '../../../../../../src/addons/payments/files/xlsx/xml.ts'
+import { InvalidDataError } from '../../../../../../src/lib/errors.ts'
 import {
   NAMESPACE,
   type Parts,
@@ -193,9 +195,18 @@ describe('reading a workbook', () => {
     const bytes = await packParts(createParts(createSheetXml(rows, { after: `<mergeCells>${merges}</mergeCells>` })))
     assert.deepEqual((await open(bytes)).grids[0]?.rows, [['a'], ['a'], ['a'], ['d']])
   })
+
+  it('has no folders among its parts, although its archive lists them', async () => {
+    const parts = createParts(createSheetXml(ROW))
+    assert.deepEqual(await unpackParts(await packParts({ 'xl/': '', ...parts })), parts)
+  })
 })
 
 describe('a workbook is refused', () => {
+  it('if its archive has no main part', () => {
+    assert.throws(() => locateParts(new Map()), InvalidDataError)
+  })
+
   it('if the text of a cell is missing, or two parts could contain it', async () => {
     const { 'xl/sharedStrings.xml': strings = '', ...withoutStrings } = createPartsWithString('0')
     for (const parts of [withoutStrings, ...['1', '-1', 'x'].map(createPartsWithString)]) {
