@@ -26,6 +26,7 @@ const PYTHON_FILES: readonly string[] = [
   '_errors.py',
   '_event_stream.py',
   '_final_round_checker.py',
+  '_keccak.py',
   '_known_rounds.py',
   '_latest_price.py',
   '_median.py',
