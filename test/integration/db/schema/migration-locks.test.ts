@@ -164,7 +164,7 @@ describe('an upgrade from release 1.6', () => {
       ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC;
       GRANT SELECT ON ALL TABLES IN SCHEMA public TO ${role}`)
     const reader = await connect(database)
-    const read = `SELECT FROM current_price, daily_prices; SELECT FROM daily_prices('CET')`
+    const read = `SELECT FROM current_price, daily_prices; SELECT FROM daily_prices('Japan')`
     await reader.query(`SET ROLE ${role}; ${read}`)
 
     const logger = new RecordingLogger()
