@@ -87,6 +87,17 @@ describe('a table without readable dates', () => {
     const [file] = await readTable('Date;ETH\n@1;1\n@2;1.5\n46331;2')
     assert.match(file?.sheets[0]?.others[0]?.reason ?? '', /serial number/)
   })
+
+  it('is refused with an example if brackets are the cause', async () => {
+    for (const time of ['14/12/2026 10:15 [PST]', '14/12/2026 (PST)', '2026-12-14T10:15+01:00[Europe/Paris]']) {
+      await assert.rejects(readTable(`Date;ETH\n${time};1\n${time};2`), ({ message }: Error) =>
+        message.includes(`brackets, such as "${time}" in row 2`),
+      )
+    }
+    for (const times of ['soon (1);1\nlater (2);2', '14/12/2026 10:15 (PST);1\nweek 1;2\nweek 2;3\nweek 3;4']) {
+      await assert.rejects(readTable(`Date;ETH\n${times}`), { message: /no column contains dates/ })
+    }
+  })
 })
 
 describe('the name of a month', () => {
