@@ -265,6 +265,14 @@ describe('sql/restore-database.sh', { skip, timeout: 480_000 }, () => {
     })
   }
 
+  it("keeps control characters in a view's name out of the REFRESH that it suggests", async (t) => {
+    const rename = 'ALTER MATERIALIZED VIEW invoices RENAME TO "in\u001B[2Jvoices"'
+    const { shell, url } = await loseServer(t, RECIPES.Helm.backUp, [...VIEWS_WITH_STALE_PRICE, rename])
+    const { exitCode, stderr } = await shell.run(RECIPES.Helm.restore, url)
+    assert.equal(exitCode, 0, stderr)
+    assert.deepEqual(stderr.match(/(?<=^ {2}REFRESH MATERIALIZED VIEW ).*/gm), ['public."in?[2Jvoices";'])
+  })
+
   it("doesn't bring the guest's password, which release 2.0.0 has published, to another server", async (t) => {
     const { shell, url } = await loseServer(t, RECIPES.Helm.backUp, [
       "CREATE ROLE prices_guest LOGIN PASSWORD 'prices'",
