@@ -67,6 +67,8 @@ function createGenuineReceipt({ members, chain }: SampleNetwork): string {
 async function follow(page: Page, name: string): Promise<void> {
   await findNavigation(page).getByRole('link', { name }).click()
   await findNavigation(page).locator('[aria-current=page]', { hasText: name }).waitFor()
+  // The page's buttons do nothing until its script has run.
+  await page.waitForLoadState('domcontentloaded')
 }
 
 function waitForTrust(page: Page, state: string): Promise<void> {
