@@ -14,7 +14,7 @@ import type { MergeTrust } from './merge-trust.ts'
 import { type StagedRows, staged } from './staged-rows.ts'
 import { readPages } from './transaction.ts'
 
-/** Tells the place of a staged record from that of a stored one. */
+/** Marks the `ctid` of a staged record, because a stored record can have the same value. */
 const STAGED_PREFIX = 'new'
 
 /** A stored record can prove a staged one, and the other way round. A network without records is listed once, with nulls. */

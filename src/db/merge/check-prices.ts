@@ -21,7 +21,7 @@ interface PriceCheck {
   readonly onProgress: (rowCount: number) => void
 }
 
-/** Leaves out the invalid prices. Those of another network than the trusted one only have to match their own signatures. */
+/** Leaves out the invalid prices. Prices of other networks only have to match their own signatures. */
 export async function checkPrices(rows: StagedRows, check: PriceCheck): Promise<void> {
   // As for a node, a stranger's extra signature doesn't cost a genuine price.
   const options = {

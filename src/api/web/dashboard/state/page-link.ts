@@ -64,7 +64,7 @@ export function pushDialogEntry(): void {
   if (!hasEntry) history.pushState(DIALOG_ENTRY, '')
 }
 
-/** Applies the changes to the page's URL, as a new entry in the browser's history. Such an entry replaces that of a dialog. */
+/** Applies the changes to the page's URL, as a new entry in the browser's history. If a dialog has added the current entry, it is reused. */
 export function pushLinkChanges(changes: LinkChanges): void {
   const url = buildPageUrl(changes)
   if (url.href === location.href) return
