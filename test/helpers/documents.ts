@@ -14,6 +14,7 @@ export function readRepositoryFile(path: string): string {
 export function listDocuments(): string[] {
   return [
     'CHANGELOG.md',
+    'older-releases.md',
     'CONTRIBUTING.md',
     'README.md',
     'SECURITY.md',

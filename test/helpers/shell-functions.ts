@@ -1,6 +1,6 @@
 import { Document } from './documents.ts'
 
-const PAGE = new Document('docs/installation-commands.md')
+const PAGE = new Document('docs/containers.md')
 
 /** The blocks that a reader pastes before a procedure, by installation. */
 export const SHELL_FUNCTIONS = {

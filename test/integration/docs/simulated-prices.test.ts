@@ -10,7 +10,7 @@ const REAL_ROW = 'gossip-price-5s|ETH-USD|359771963|3000.500000000000000000|1798
 
 test("the manual's script finds a simulated price among real ones", () => {
   const [, script = ''] =
-    /node --input-type=module -e '([^']+)'/.exec(readRepositoryFile('docs/older-releases.md')) ?? []
+    /node --input-type=module -e '([^']+)'/.exec(readRepositoryFile('older-releases.md')) ?? []
   const output = execFileSync(process.execPath, ['--input-type=module', '-e', script], {
     cwd: PACKAGE_DIRECTORY,
     input: `${REAL_ROW}\n${SIMULATED_ROW}\n`,

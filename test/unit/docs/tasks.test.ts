@@ -41,7 +41,7 @@ describe('the common tasks of the manual', () => {
   it('use only functions that each of their installations defines, and link them', () => {
     for (const [page, heading, installations] of PROCEDURES) {
       const section = readSection(page, heading)
-      assert.ok(section.includes('(installation-commands.md#shell-functions)'), heading)
+      assert.ok(section.includes('(containers.md#shell-functions)'), heading)
       assert.ok(!section.includes("'COMMAND'"), heading)
       for (const installation of installations) {
         const names = section.match(FUNCTION_NAME) ?? assert.fail(heading)
@@ -65,7 +65,7 @@ describe('the common tasks of the manual', () => {
   it('end each upgrade by showing the release of the running node', () => {
     const sections = [
       readSection('docs/upgrading.md', 'Upgrade a network'),
-      readSection('docs/installation-commands.md', 'Replace the container'),
+      readSection('docs/containers.md', 'Replace the container'),
       readSection('docs/docker-compose.md', 'Upgrade the cluster'),
       readSection('docs/kubernetes.md', 'Upgrade'),
     ]
@@ -73,7 +73,7 @@ describe('the common tasks of the manual', () => {
   })
 
   it('replace a container with the options of the first one', () => {
-    const replace = new Document('docs/installation-commands.md').getIndentedBlock('2. Replace the container')
+    const replace = new Document('docs/containers.md').getIndentedBlock('2. Replace the container')
     assert.equal(getRunOptions(replace), getRunOptions(new Document('docs/service.md').getBlock('## With Docker')))
   })
 })

@@ -38,7 +38,7 @@ describe('user pages', () => {
   })
 
   it('name releases only on the page about older releases, or in a section called "Older releases"', () => {
-    const pages = USER_PAGES.filter((page) => page !== 'docs/older-releases.md')
+    const pages = USER_PAGES.filter((page) => page !== 'older-releases.md')
     assert.deepEqual(findInPages(pages, RELEASE_NUMBER, readWithoutOlderReleases), [])
   })
 })
