@@ -132,7 +132,9 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
 
   it('show the number of signatures that the database has, although they have missed one', async (t) => {
     const database = await createTestDatabase(t)
-    const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 2, env: ENV })
+    // With a quorum of 1, a row can be written before its second signature arrives.
+    const env = { ...ENV, GP_MINIMUMSIGNERCOUNT: '2' }
+    const network = await NodeNetwork.open(t, { databaseUrl: database.url, signers: 2, env })
     network.coinbase.setPrice('ETH-USD', '3021.455')
     await network.startBootstrap()
     const [node] = await network.startNodes('node1', 'node2')
@@ -142,6 +144,8 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
 
     await page.goto(`${node?.httpUrl}/livez`)
     await page.evaluate(KEEP_ONLY_FIRST_SIGNATURES)
+    // While a round is open, the page would also get its signatures with the nodes' pending statements.
+    await page.clock.setSystemTime(Date.now() + 60_000)
     await page.goto(`${node?.httpUrl}/peer`)
     await page.getByText('Signed by 2 of 2').waitFor()
   })
