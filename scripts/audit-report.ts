@@ -12,17 +12,12 @@ const ReportSchema = v.object({
   vulnerabilities: v.record(v.string(), v.object({ via: v.array(v.union([v.string(), AdvisorySchema])) })),
 })
 
-type Advisory = v.InferOutput<typeof AdvisorySchema>
-
 interface Finding {
   readonly status: 'accepted' | 'obsolete' | 'failed'
   readonly message: string
 }
 
-/**
- * @param reasons - why each advisory is accepted, by its GHSA id. npm's report has no CVE numbers, so an advisory whose
- *   id we don't know is listed as `PACKAGE: PART OF THE TITLE`. An entry that matches several advisories accepts none.
- */
+/** @param reasons - why each advisory is accepted, by its GHSA id */
 export function judgeAuditReport(output: string, reasons: Readonly<Record<string, string>>): readonly Finding[] {
   const report = v.safeParse(ReportSchema, tryParseJson(output))
   if (!report.success) {
@@ -32,17 +27,13 @@ export function judgeAuditReport(output: string, reasons: Readonly<Record<string
   const advisories = Object.values(report.output.vulnerabilities)
     .flatMap(({ via }) => via)
     .filter((cause) => typeof cause !== 'string')
-  const reasonsByUrl = new Map<string, string>()
-  const unusedIds: string[] = []
-  for (const [id, reason] of Object.entries(reasons)) {
-    const [match, ...otherMatches] = advisories.filter((advisory) => matchesEntry(advisory, id))
-    if (match === undefined) unusedIds.push(id)
-    else if (otherMatches.every(({ url }) => url === match.url)) reasonsByUrl.set(match.url, reason.trim())
-  }
+  const unusedIds = new Set(Object.keys(reasons))
 
   const findings: Finding[] = []
   for (const { name, title, url } of advisories) {
-    const reason = reasonsByUrl.get(url)
+    const id = url.slice(url.lastIndexOf('/') + 1)
+    unusedIds.delete(id)
+    const reason = reasons[id]?.trim()
     if (reason) {
       findings.push({ status: 'accepted', message: `${name}: ${title} (${url}): ${reason}` })
     } else {
@@ -54,12 +45,6 @@ export function judgeAuditReport(output: string, reasons: Readonly<Record<string
     findings.push({ status: 'obsolete', message: `${id}: remove it from .ci/accepted-advisories.json` })
   }
   return findings
-}
-
-function matchesEntry({ name, title, url }: Advisory, id: string): boolean {
-  const packagePrefix = `${name}: `
-  if (!id.startsWith(packagePrefix)) return url.endsWith(`/${id}`)
-  return title.toLowerCase().includes(id.slice(packagePrefix.length).toLowerCase())
 }
 
 if (import.meta.main) {

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { describe, it } from 'node:test'
-import acceptedAdvisories from '../../../.ci/accepted-advisories.json' with { type: 'json' }
 import { judgeAuditReport } from '../../../scripts/audit-report.ts'
 import { ROOT } from '../../helpers/documents.ts'
 
@@ -21,14 +20,6 @@ function judge(output: string, reason = 'never loaded'): string[] {
   return judgeAuditReport(output, { [KNOWN]: reason }).map(({ status }) => status)
 }
 
-/** Judges a report in which a package has advisories with these titles, using the project's accepted advisories. */
-function judgeTitles(name: string, ...titles: string[]): string[] {
-  const via = titles.map((title, index) => ({ name, title, url: `https://github.com/advisories/${UNKNOWN}${index}` }))
-  const report = JSON.stringify({ auditReportVersion: 2, vulnerabilities: { [name]: { via } } })
-  const statuses = judgeAuditReport(report, acceptedAdvisories).map(({ status }) => status)
-  return statuses.filter((status) => status !== 'obsolete')
-}
-
 describe('the audit of the dependencies', () => {
   it('accepts an advisory only with a reason', () => {
     assert.deepEqual(judge(createReport(KNOWN)), ['accepted'])
@@ -43,16 +34,6 @@ describe('the audit of the dependencies', () => {
     })
     assert.equal(status, 1)
     assert.match(stdout, new RegExp(`^failed: .*${UNKNOWN}`, 'm'))
-  })
-
-  it('accepts one advisory for kad-dht by its title, and fails for any other, even if that is the only one', () => {
-    const name = '@libp2p/kad-dht'
-    const title = `${name} through 16.4.11 Record Validation Bypass via Prototype Namespaces`
-    assert.deepEqual(judgeTitles(name, title), ['accepted'])
-    assert.deepEqual(judgeTitles(name, 'Another flaw'), ['failed'])
-    assert.deepEqual(judgeTitles(name, title, 'Another flaw'), ['accepted', 'failed'])
-    assert.deepEqual(judgeTitles(name, title, `Incomplete fix for ${title}`), ['failed', 'failed'])
-    assert.deepEqual(judgeTitles('libp2p', title), ['failed'])
   })
 
   it('fails without a report', () => {
