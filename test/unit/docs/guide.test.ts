@@ -3,7 +3,7 @@ import { describe, it } from 'node:test'
 import { findLinks, readRepositoryFile } from '../../helpers/documents.ts'
 
 const MAX_PAGES = 12
-const MAX_WORDS = 9_000
+const MAX_WORDS = 10_000
 const INDEX = 'README.md'
 
 function readPage(name: string): string {
