@@ -1,5 +1,9 @@
 // Splits JSON into its fields or items without parsing them, so that a long message can be parsed one small piece at a time.
 // The pieces are views of the original bytes. Their own syntax is checked only when they are parsed or split.
+//
+// Nodes send up to 32 MiB about signed days, and a limit on values that admits those messages also admits ones that
+// take 500 MB to parse. So each piece has a small limit instead. The byte limit for a response is fixed, because a node
+// can't know how many pairs or members its network once had.
 
 import { InvalidDataError } from './errors.ts'
 import { decodeJson } from './json.ts'

@@ -60,6 +60,9 @@ interface SignerClock {
  *
  * A peer that steadily delays statuses would look exactly like a clock that is ahead. This node would then stop proposing, and the
  * other signers would take it to be down. So if a status seems late, its author is asked for the time, and the response counts instead.
+ *
+ * There is no wait for further statuses if the clock has just been set, or is more than ten minutes ahead, because delay
+ * can't be the cause.
  */
 export class ClockMonitor {
   readonly #components: Pick<Components, 'clock' | 'counters' | 'logger'>

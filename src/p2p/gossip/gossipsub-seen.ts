@@ -34,6 +34,10 @@ interface GossipMessage {
  *
  * This depends on the order in which gossipsub calls its options and validators. See the table of overrides in
  * docs/contributing/decisions-peers.md. Remove this class when gossipsub marks a message as seen only after its validation.
+ *
+ * The drawback is that copies which arrive during validation are validated too, and count against their senders' rate
+ * limits. Nodes never send IDONTWANT, because it would also suppress the other copies of a message that is then
+ * discarded.
  */
 export class SeenMessages {
   readonly #clock: Clock

@@ -66,6 +66,9 @@ interface Usage {
  *
  * One connection is read at a time, and pays for the CPU time of the resulting work. The connection that has recently cost the least is
  * read first. So a flood delays its sender, and not a new signer that has yet to send its first status.
+ *
+ * CPU time is measured, and not estimated per kind of message. Some of the node's own work is charged too, so the debt
+ * has a cap. Sync requests also keep a shared rate limit, because Postgres does their work.
  */
 export class UnknownPeerBudget {
   readonly #clock: Clock

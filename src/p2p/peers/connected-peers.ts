@@ -33,6 +33,9 @@ const CLOSE_TIMEOUT_MS = 500
  * an address an hour after learning it, even while the peer is connected.
  *
  * This class is registered as a libp2p service, so that it subscribes to libp2p's events before the first peer connects.
+ *
+ * We keep the store's limit of an hour, because the store never replaces an address with one that the DHT reports.
+ * Without expiry, the old or false addresses of a peer would block its current one forever.
  */
 export class ConnectedPeers implements Startable {
   /** The peer id of this node. */

@@ -62,6 +62,8 @@ export class SharedHttpServer {
 /**
  * A node's WebSocket transport, built on the `ws` package. `@libp2p/websockets` accepts huge and compressed messages, and keeps reading
  * a connection that has been paused.
+ *
+ * That package also can't share the HTTP API's port, so we use it only in browsers.
  */
 export class WebSocketTransport implements Transport {
   readonly [transportSymbol] = true
