@@ -32,12 +32,10 @@ interface GossipMessage {
  * a copy starts to wait for validation, and returns to that copy's key if the result also holds for other copies. The message ids on
  * the wire are not affected.
  *
+ * The drawback is that copies which arrive during validation are validated too, and count against their senders' rate limits.
+ *
  * This depends on the order in which gossipsub calls its options and validators. See the table of overrides in
  * docs/contributing/decisions-peers.md. Remove this class when gossipsub marks a message as seen only after its validation.
- *
- * The drawback is that copies which arrive during validation are validated too, and count against their senders' rate
- * limits. Nodes never send IDONTWANT, because it would also suppress the other copies of a message that is then
- * discarded.
  */
 export class SeenMessages {
   readonly #clock: Clock

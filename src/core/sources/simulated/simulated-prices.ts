@@ -49,8 +49,9 @@ export const SIMULATED_CURRENCIES = [...Object.keys(FIAT_MEAN_VALUES), ...Object
 /**
  * Computes the simulated price of `base` in every quote currency, as decimal strings.
  *
- * The result only depends on the seed, the base and the second of `timeMs` (a Unix timestamp). Cross rates are consistent, so
- * ETH-EUR × EUR-USD equals ETH-USD apart from rounding.
+ * The result only depends on the seed, the base and the second of `timeMs` (a Unix timestamp). Several servers therefore agree
+ * with each other, and a restart continues the same series. Cross rates are consistent, so ETH-EUR × EUR-USD equals ETH-USD apart
+ * from rounding.
  */
 export function computeSimulatedRates(
   base: string,
