@@ -73,7 +73,8 @@ function createMarkets(
   const httpSources = new Map<Exchange, HttpSource>()
 
   function getHttpSource({ source, exchange }: Listing): HttpSource {
-    const options = { ...timing, source, exchange }
+    // A file applies only to a name that the network has chosen itself, and that names no real market.
+    const options = { ...timing, source, exchange, refusesSimulator: false }
     const pacer = getOrInsert(pacers, source, () => createPacer(clock, options))
     return getOrInsert(httpSources, exchange, () => createHttpSource(components, options, pacer, sharedRequests))
   }

@@ -3,7 +3,7 @@ import { resolveExchanges } from '../../../../src/core/sources/source-prices.ts'
 import { type SourceComponents, createHttpSource } from '../../../../src/core/sources/http/http-source.ts'
 import type { PriceSource } from '../../../../src/core/fetch/price-source.ts'
 import { RecordingLogger } from '../../recorders.ts'
-import { NO_SOURCE_CLOCK } from '../../no-guards.ts'
+import { NO_SIMULATOR_CHECK, NO_SOURCE_CLOCK } from '../../no-guards.ts'
 
 /** The feed of a node whose GP_PRICEURL is `url`, and whose GP_SOURCE has one name. */
 export function createCoinbaseFeed(
@@ -18,6 +18,6 @@ export function createCoinbaseFeed(
   assert.ok(exchange)
   return createHttpSource(
     { ...NO_SOURCE_CLOCK, ...components, logger: new RecordingLogger() },
-    { source, exchange: { ...exchange, ...limits }, intervalMs: 600_000 },
+    { ...NO_SIMULATOR_CHECK, source, exchange: { ...exchange, ...limits }, intervalMs: 600_000 },
   )
 }

@@ -8,7 +8,7 @@ import { resolveExchanges } from '../../../../src/core/sources/source-prices.ts'
 import { MINUTE_MS } from '../../../../src/lib/time.ts'
 import { ScriptedFeed, createObservation, returnPrices } from '../../../helpers/core/sources/scripted-feed.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
-import { NO_SOURCE_CLOCK } from '../../../helpers/no-guards.ts'
+import { NO_FROZEN_REFUSAL, NO_SOURCE_CLOCK } from '../../../helpers/no-guards.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 
 /** Creates sources that always return the same price, until a test changes their feeds. */
@@ -16,7 +16,7 @@ function createSources(pairs: readonly string[], names = ['coinbase']) {
   const clock = new ManualClock()
   const logger = new RecordingLogger()
   const exchanges = new Map(names.map((name) => [name, new ScriptedFeed(clock)]))
-  const sources = combineSources({ logger, exchanges }, { pairs, maxDeviation: 10_000_000n })
+  const sources = combineSources({ ...NO_FROZEN_REFUSAL, logger, exchanges }, { pairs, maxDeviation: 10_000_000n })
 
   async function runRounds(count: number, minutes = 10): Promise<void> {
     for (let round = 0; round < count; round++) {

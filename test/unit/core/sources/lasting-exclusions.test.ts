@@ -7,7 +7,7 @@ import { HOUR_MS, MINUTE_MS } from '../../../../src/lib/time.ts'
 import { createSourceFile } from '../../../helpers/core/sources/file/vendor-file.ts'
 import { ScriptedFeed, createObservation, failWith, returnPrices } from '../../../helpers/core/sources/scripted-feed.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
-import { NO_SOURCE_CLOCK } from '../../../helpers/no-guards.ts'
+import { NO_FROZEN_REFUSAL, NO_SOURCE_CLOCK } from '../../../helpers/no-guards.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 
 const MAX_DEVIATION = 10_000_000n
@@ -16,7 +16,10 @@ function createSources(pairs = ['ETH-USD']) {
   const clock = new ManualClock()
   const feeds = { coinbase: new ScriptedFeed(clock), gemini: new ScriptedFeed(clock), kraken: new ScriptedFeed(clock) }
   const exchanges = new Map(Object.entries(feeds))
-  const sources = combineSources({ logger: new RecordingLogger(), exchanges }, { pairs, maxDeviation: MAX_DEVIATION })
+  const sources = combineSources(
+    { ...NO_FROZEN_REFUSAL, logger: new RecordingLogger(), exchanges },
+    { pairs, maxDeviation: MAX_DEVIATION },
+  )
 
   /** Returns the warnings after that many rounds of ten minutes. */
   async function runRounds(count: number) {

@@ -9,7 +9,7 @@ import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { SETTINGS } from '../../../helpers/p2p/test-sync.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { ScriptedFeed, failWith, returnPrices } from '../../../helpers/core/sources/scripted-feed.ts'
-import { NO_SOURCE_CLOCK } from '../../../helpers/no-guards.ts'
+import { NO_FROZEN_REFUSAL, NO_SOURCE_CLOCK } from '../../../helpers/no-guards.ts'
 
 const NAMES = ['coinbase', 'kraken', 'bitstamp', 'gemini']
 const never = new AbortController().signal
@@ -24,7 +24,10 @@ describe('the prices of several exchanges', () => {
   /** One exchange for each price; those without one cannot be reached. */
   const createSources = (...prices: readonly (string | undefined)[]) => {
     const feeds = new Map(NAMES.slice(0, prices.length).map((name) => [name, new ScriptedFeed(clock)]))
-    const sources = combineSources({ logger, exchanges: feeds }, { pairs: ['ETH-USD'], maxDeviation: 10_000_000n })
+    const sources = combineSources(
+      { ...NO_FROZEN_REFUSAL, logger, exchanges: feeds },
+      { pairs: ['ETH-USD'], maxDeviation: 10_000_000n },
+    )
     const give = (next: typeof prices): void => {
       for (const [index, feed] of [...feeds.values()].entries()) {
         const price = next[index]
@@ -108,7 +111,10 @@ describe('the price of a single exchange', () => {
     const feed = new ScriptedFeed(clock)
     const logger = new RecordingLogger()
     const feeds = new Map([['coinbase', feed]])
-    const sources = combineSources({ logger, exchanges: feeds }, { pairs: ['ETH-USD'], maxDeviation: 0n })
+    const sources = combineSources(
+      { ...NO_FROZEN_REFUSAL, logger, exchanges: feeds },
+      { pairs: ['ETH-USD'], maxDeviation: 0n },
+    )
     feed.next(failWith('rate-limited', 30_000))
     const { failures, retryAfterMs } = await sources.fetch(['ETH-USD'], never)
     assert.deepEqual(failures, [{ pair: 'ETH-USD', reason: 'the source is rate-limited' }])
