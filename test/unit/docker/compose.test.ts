@@ -157,6 +157,7 @@ describe('docker-compose.yaml', () => {
     assert.match(String(start('prices')), /\nrandom false true$/)
     assert.match(String(start('# optional')), /\nrandom false true$/)
     assert.equal(start('four'), 'reset to four\nfour')
+    assert.equal(start('#four'), 'reset to #four\n#four')
     assert.equal(start('abc'), 78)
     await rm(`${directory}/grafana.db`)
     assert.equal(start('abc'), 78)
