@@ -326,7 +326,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
 
   it('shows operators why the node is not ready, and lists individual statements', async (t) => {
     const world = new SampleNetwork({ rounds: 3 })
-    const [first] = world.members as [Member]
+    const [first, second] = world.members as [Member, Member]
     const { page } = await openNetwork(t, world)
     const messages = ['The disk is full.', 'No price for 22 min.']
     world.setHealth(...messages)
@@ -338,7 +338,7 @@ describe('the dashboard of a mocked network', { skip: WITHOUT_BROWSER }, () => {
     await line.locator('button').click()
     await page.locator('dialog[open]').getByText('Needed for a quorum').waitFor()
     await page.keyboard.press('Escape')
-    world.commit(pending)
+    world.commit(world.sign(pending, second))
     await line.getByText("below today's quorum").waitFor()
     await page.getByRole('link', { name: 'Price', exact: true }).click()
     await page.locator('#price').waitFor()
