@@ -4,9 +4,11 @@
 // the list of their days. Keeping every list would take space that grows with the square of the network's age. But an
 // old record's list is nearly always the beginning of the newest record's list, so it can be *inferred* from that one.
 //
-// Ranges would grow in the same way if days are often missed. An inferred list is checked against the signed hash
-// before it is signed again. If a record's own list can't be verified, the record is written with the inferred one: its
-// ancestors may be void and deleted, and its proofs use only the newest record's list.
+// Storing each list as ranges of days wouldn't help a network that often misses a day.
+//
+// An inferred list is checked against the signed hash before it is signed again. If a record's own list can't be
+// verified, for example because its ancestors were void and have been deleted, the record is written with the inferred
+// list. That does no harm, because proofs use only the newest record's list.
 
 import {
   ANCESTOR_DELAY_DAYS,

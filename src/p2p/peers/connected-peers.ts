@@ -32,10 +32,10 @@ const CLOSE_TIMEOUT_MS = 500
  * Tracks the connected peers and their results from the identify protocol. libp2p's peer store can't replace it, because it hides
  * an address an hour after learning it, even while the peer is connected.
  *
- * This class is registered as a libp2p service, so that it subscribes to libp2p's events before the first peer connects.
+ * We don't raise that limit, because the store never replaces an address with one that the DHT reports. Without expiry,
+ * the old or false addresses of a peer would block its current one forever.
  *
- * We keep the store's limit of an hour, because the store never replaces an address with one that the DHT reports.
- * Without expiry, the old or false addresses of a peer would block its current one forever.
+ * This class is registered as a libp2p service, so that it subscribes to libp2p's events before the first peer connects.
  */
 export class ConnectedPeers implements Startable {
   /** The peer id of this node. */

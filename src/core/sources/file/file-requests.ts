@@ -21,8 +21,8 @@ export interface Markets {
 /**
  * Sends the file's requests in one round, remembers their results, and charges their retries to the budget.
  *
- * A failed request is retried up to nine times per round. Requests to the working sources are repeated only when enough
- * of the failed ones have recovered, or if the prices disagree.
+ * {@link RetryBudget} limits how often a failed request is retried. Requests to the working sources are repeated only
+ * when enough of the failed ones have recovered, or if the prices disagree.
  *
  * Under a tight rate limit or persistent errors, pairs are fetched in turn. A shared URL that would then exceed its
  * budget is requested once a minute, so a price can be computed from responses that arrived about 30 seconds apart.
