@@ -18,3 +18,12 @@ services:
       GP_DATABASEURL: postgres://postgres:test@127.0.0.1:5432/prices
       GP_LOGFORMAT: text
     healthcheck: { disable: true }
+
+  # Checks the names in the backup's .env, like the cluster's service of this name. test-backup.sh adds that file.
+  settings:
+    build: ../..
+    entrypoint: [/usr/local/bin/node, /app/dist/main.js]
+    command: [config, check-names]
+    environment: { POSTGRES_PASSWORD: '', PGPASSWORD: '', GP_DATABASEURL: '', NODE_OPTIONS: '' }
+    network_mode: none
+    healthcheck: { disable: true }

@@ -153,6 +153,16 @@ it('a Compose cluster', { skip, timeout: 3_000_000 }, async (t) => {
     }
   })
 
+  await step('refuses a backup whose .env has a misspelled name', async () => {
+    await clone.run(`
+      cp -R ../backup ../misspelled; cd ../misspelled; mkdir settings; tar -xf settings.tar -C settings
+      echo GP_PAIR=ETH-USD >> settings/.env
+      tar -cf settings.tar -C settings .`)
+    for (const option of ['--yes', '--test']) {
+      await clone.assertRefuses(`${RESTORE} ${option} ../misspelled`, /did you mean GP_PAIRS/)
+    }
+  })
+
   await step('is safe from a second clone', async () => {
     const second = new ComposeClone(join(parent, 'second'))
     await second.create()

@@ -15,6 +15,7 @@ const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 interface Service {
   readonly image: string
   readonly entrypoint?: string | readonly string[]
+  readonly command?: string | readonly string[]
   readonly ports?: readonly string[]
   readonly network_mode?: string
   readonly build?: string
@@ -204,9 +205,16 @@ describe('docker-compose.yaml', () => {
     assert.equal(temporary['postgres']?.image, getService('postgres').image)
     assert.deepEqual(
       Object.values(temporary).map((service) => service.network_mode),
-      ['none', 'service:postgres'],
+      ['none', 'service:postgres', 'none'],
     )
     assert.doesNotMatch(text, /\$|ports:|volumes:/)
+  })
+
+  it('checks the names in .env in the same way as the project that tests a backup', () => {
+    const { services: temporary } = parse(readRepositoryFile('docker/lib/test-backup.yaml')) as typeof compose
+    for (const key of ['entrypoint', 'command', 'environment'] as const) {
+      assert.deepEqual(temporary['settings']?.[key], getService('settings')[key], key)
+    }
   })
 
   const hasCompose = spawnSync('docker', ['compose', 'version']).status === 0
