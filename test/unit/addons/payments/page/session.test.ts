@@ -210,6 +210,19 @@ describe('the review on the payments page', () => {
     }
   })
 
+  it('shows the unread text again if a change makes a skipped row count', async () => {
+    const page = openPage()
+    const rows = '@,1,completed,Ada\n@,2,failed,Dupont ANNULATION'
+    await page.session.chooseFiles([createFile(rows, 'Time,ETH,Status,Customer')])
+    await page.answer({ ignore: 'Customer' })
+    assert.deepEqual(page.getAmounts(), ['1'])
+    const skipped = groupRows(page.getSheet()).at(-1) ?? assert.fail()
+    await page.session.changeMapping(page.getSheet(), changeTreatment(skipped, 'in'))
+    assert.deepEqual([page.screen.questions, page.screen.review], [['ignore'], undefined])
+    await page.answer({ ignore: 'Customer' })
+    assert.deepEqual(page.getAmounts(), ['1', '2'])
+  })
+
   it('disappears with an invalid setting, and can then be neither confirmed nor saved', async () => {
     const page = openPage()
     await page.session.chooseFiles([createFile()])
