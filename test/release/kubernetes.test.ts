@@ -46,11 +46,11 @@ let currentDatabase = 'prices'
 const query = (sql: string) => queryDatabase(currentDatabase, sql)
 const waitForRollout = (workload: string) => kubectl('rollout', 'status', workload, `--timeout=${TIMEOUT_MS}ms`)
 
-/** Runs the manual's command that copies the rows of the chart's Postgres to the database whose URL is in a Secret. */
-async function copyRowsAsDocumented(secret: string): Promise<void> {
+/** Runs the manual's command that copies the rows of the chart's Postgres to the database that the signers now use. */
+async function copyRowsAsDocumented(): Promise<void> {
   const script = COPY_COMMAND.replaceAll('kubectl', `kubectl --namespace ${NAMESPACE}`)
     .replaceAll('gossip-price-postgres-0', POSTGRES_POD)
-    .replace('prices-database', secret)
+    .replaceAll('gossip-price-signer-0', getSignerPodName(0))
   await promisify(execFile)('bash', ['-o', 'pipefail', '-c', script], { cwd: ROOT })
 }
 
@@ -324,8 +324,7 @@ describe('the Helm chart on a cluster', { skip }, () => {
 
     await helm('upgrade', 'team', CHART, ...NETWORK_VALUES, '--set=database.existingSecret=external', ...WAIT)
     await waitForRollout(SIGNERS)
-    await assert.rejects(copyRowsAsDocumented('wrong'), /does not exist/)
-    await copyRowsAsDocumented('external')
+    await copyRowsAsDocumented()
 
     const oldIds = await query('SELECT id FROM prices')
     currentDatabase = 'external'
