@@ -9,8 +9,7 @@ const SIMULATED_ROW = 'gossip-price-5s|ETH-USD|359771965|2969.280000000000000000
 const REAL_ROW = 'gossip-price-5s|ETH-USD|359771963|3000.500000000000000000|1798859815.046000'
 
 test("the manual's script finds a simulated price among real ones", () => {
-  const [, script = ''] =
-    /node --input-type=module -e '([^']+)'/.exec(readRepositoryFile('older-releases.md')) ?? []
+  const [, script = ''] = /node --input-type=module -e '([^']+)'/.exec(readRepositoryFile('older-releases.md')) ?? []
   const output = execFileSync(process.execPath, ['--input-type=module', '-e', script], {
     cwd: PACKAGE_DIRECTORY,
     input: `${REAL_ROW}\n${SIMULATED_ROW}\n`,

@@ -44,14 +44,14 @@ describe('updating a clone', { skip: skipUnless(findExecutable('git') !== undefi
     })
   }
 
-  for (const [name, service, isStopped] of [
-    ['stops nothing if the previous release refuses .env', 'settings', false],
-    ['goes back to a release that has no check of .env', 'other', true],
+  for (const [name, check, isStopped] of [
+    ['stops nothing if the previous release refuses .env', 'false', false],
+    ['goes back if the previous release accepts .env', 'true', true],
   ] as const) {
     it(name, async (t) => {
       const run = await createClone(t)
-      const docker = 'docker() { echo "$*"; [ "$*" != "compose run --rm --no-deps settings" ]; }'
-      const { stdout } = await run(`${docker}; echo '  ${service}:' > docker-compose.yaml; ${GO_BACK_AND_RESTART}`)
+      const docker = `docker() { echo "$*"; [ "$*" != "compose run --rm --no-deps settings" ] || ${check}; }`
+      const { stdout } = await run(`${docker}; ${GO_BACK_AND_RESTART}`)
       assert.equal(/ stop$/m.test(stdout), isStopped, stdout)
     })
   }
