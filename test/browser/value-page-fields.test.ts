@@ -71,6 +71,27 @@ describe('the fields of the payments page', { skip: WITHOUT_BROWSER }, () => {
     assert.ok(await page.locator('#remove-rates').isHidden())
   })
 
+  it('skip an unread value even if one of its rows has its own direction', async (t) => {
+    const page = await openPhone(t, (await serve(t)).url)
+    const table = {
+      time: 'Date',
+      amounts: [{ column: 'ETH' }],
+      rows: [{ row: 3, treat: 'out' }],
+      ignore: { 'titles-and-sheets': [] },
+    }
+    const rows = ['1,Logo', '2,Flyer', '4,Flyer'].map((cells) => `${DAY}T10:05:00Z,${cells}`)
+    await page.setInputFiles('#file', [
+      createUpload('a.csv', ['Date,ETH,Info', ...rows].join('\n')),
+      createUpload('mapping.json', JSON.stringify({ version: 1, tables: [table] })),
+    ])
+    await page.getByRole('combobox', { name: /Flyer/ }).selectOption('skip')
+    await acceptUnreadText(page)
+    await page.click('#confirm')
+    const valuedRows = (await readValuedTable(page)).trim().split('\n').slice(1)
+    const hasProofCodes = valuedRows.map((row) => row.split(',')[3] !== '')
+    assert.deepEqual(hasProofCodes, [true, false, false])
+  })
+
   it('ask for the encoding by showing how a cell reads', async (t) => {
     const page = await openPhone(t, (await serve(t)).url)
     const text = `Date (UTC);Client;Montant ETH;Statut\n${DAY} 11:05;Hélène Roy;1;payé\n${DAY} 12:05;Luc;4;annulé\n`

@@ -42,7 +42,9 @@ export function describeColumn(column: UnreadColumn): UnreadColumnValues {
     const { text } = cells[0] as UnreadCell
     const quoted = text === '' ? 'empty' : `"${text}"`
     const label = cells.some((cell) => cell.text !== text) ? `like ${quoted}` : quoted
-    return describeValue(label, cells, option === 'treat' ? qualifyValue(shape, { column: name }) : undefined)
+    // A direction from `--row` takes precedence over `--treat`, so only `--row` can change it.
+    const canTreat = option === 'treat' && !cells.some(({ isInDecidedRow }) => isInDecidedRow)
+    return describeValue(label, cells, canTreat ? qualifyValue(shape, { column: name }) : undefined)
   })
   return { name, option, values }
 }
@@ -96,6 +98,7 @@ function describeValue(label: string, cells: readonly UnreadCell[], treatKey?: s
   return {
     label,
     description: details === '' ? label : `${label} (${details})`,
+    option: treatKey === undefined ? 'row' : 'treat',
     keys: treatKey === undefined ? rowKeys : [treatKey],
     rowKeys,
   }

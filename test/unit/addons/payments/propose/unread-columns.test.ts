@@ -114,9 +114,35 @@ describe('an unread column', () => {
     assert.equal(await readOutcomes(createTable('Status;Info', 'paid;', 'failed;b')), '1, no-payment')
   })
 
+  it('offers a way to skip each value that also works for a row with a direction from --row', async () => {
+    const table = createTable('Info', 'Logo', 'Impayé', 'Flyer', 'Flyer')
+    const row = ['3=out', '4=out']
+    const { questions } = await readError(table, { row })
+    const values = questions[0]?.unreadColumns?.[0]?.values ?? []
+    assert.deepEqual(
+      values.map(({ option, keys }) => [option, keys]),
+      [
+        ['treat', ['info:logo']],
+        ['row', ['3']],
+        ['row', ['4', '5']],
+      ],
+    )
+
+    const outcomes = values.map(async ({ option, keys }) => {
+      const entries = keys.map((key) => `${key}=skip`)
+      const answers = option === 'row' ? { row: [...row, ...entries] } : { row, treat: entries }
+      return readOutcomes(table, { ...answers, ignore: 'Info' })
+    })
+    assert.deepEqual(await Promise.all(outcomes), [
+      'no-payment, -2, -3, 4',
+      '1, no-payment, -3, 4',
+      '1, -2, no-payment, no-payment',
+    ])
+  })
+
   it('includes a row with a direction from --row, whose text is not accepted for next month', async () => {
     const row = ['3=out']
-    assert.deepEqual(await listUnread(DIRECTIONS, { row }), ['sens:sortie | sens:entree'])
+    assert.deepEqual(await listUnread(DIRECTIONS, { row }), ['3 | sens:entree'])
     assert.deepEqual(readIgnore(await saveMapping(DIRECTIONS, { row, ignore: 'Sens' }))['Sens'], ['entree'])
   })
 
