@@ -18,7 +18,9 @@ it('closing the validation pool lets a thread finish its work', async () => {
 it("a batch that can't be sent to a thread doesn't take the next batch's result", async (t) => {
   const pool = new ValidationPool({ threads: 1, trusted: TRUST_ANYONE })
   t.after(() => pool.close())
-  await assert.rejects(pool.validate([rawRow(undefined, { price: () => '1' })]), { name: 'DataCloneError' })
+  await assert.rejects(pool.validate([rawRow(undefined, { price: Symbol('uncloneable') as never })]), {
+    name: 'DataCloneError',
+  })
   const results = await Promise.all([
     pool.validate([rawRow(undefined, { price: null })]),
     pool.validate([]),
