@@ -1,6 +1,6 @@
 /** Decides which prices the browser peer's page shows, and whether the latest one gets a check mark. */
 
-import { choosePair } from '../../api/web/dashboard/state/page-link.ts'
+import { choosePair } from '../../api/web/site/page-link.ts'
 import { sortDefaultPairFirst } from '../../protocol/members/network-version.ts'
 import type { SettingsByRound } from '../../protocol/network.ts'
 import { getMaxPriceAgeMs } from '../../protocol/price-rules.ts'

@@ -1,4 +1,4 @@
-import { getElement, setText } from '../../api/web/dashboard/ui/dom.ts'
+import { getElement, setText } from '../../api/web/site/ui/dom.ts'
 import { fromHex } from '../../protocol/hex.ts'
 
 const STORAGE_KEY = 'gossip-price-network-key'

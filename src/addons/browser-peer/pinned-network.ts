@@ -3,8 +3,8 @@
  * fingerprint (`pin`). That is the hash of a network version (a signed list of members), or of a static network's settings.
  */
 
-import { fetchJson } from '../../api/web/dashboard/state/api-client.ts'
-import type { Network } from '../../api/web/dashboard/state/api-types.ts'
+import { fetchJson } from '../../api/web/site/api-client.ts'
+import type { Network } from '../../api/web/site/api-types.ts'
 import type { Pin } from '../../api/web/site/pin.ts'
 import { isErr } from '../../lib/result.ts'
 import type { Hex } from '../../protocol/hex.ts'

@@ -1,5 +1,5 @@
 // Reads test/vectors/raised-quorum.json. clients/python/tests/test_raised_quorum.py does the same.
-import type { ProvedPrice } from '../../../src/api/web/dashboard/state/api-types.ts'
+import type { ProvedPrice } from '../../../src/api/web/site/api-types.ts'
 import { unwrap } from '../../../src/lib/result.ts'
 import type { VersionId } from '../../../src/protocol/members/network-version.ts'
 import {

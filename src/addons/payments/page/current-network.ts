@@ -1,11 +1,11 @@
 /** Keeps track of the node's network, which can change or be replaced while the payments page is open. */
 
-import { fetchJson } from '../../../api/web/dashboard/state/api-client.ts'
-import type { Network } from '../../../api/web/dashboard/state/api-types.ts'
-import { el, getElement } from '../../../api/web/dashboard/ui/dom.ts'
-import { confirmNetwork } from '../../../api/web/dashboard/verification/confirm-network.ts'
+import { fetchJson } from '../../../api/web/site/api-client.ts'
+import type { Network } from '../../../api/web/site/api-types.ts'
+import { confirmNetwork } from '../../../api/web/site/confirm-network.ts'
 import { getInitialTrust, showNetworkInHeader, showTrust } from '../../../api/web/site/header.ts'
 import { initPin } from '../../../api/web/site/pin.ts'
+import { el, getElement } from '../../../api/web/site/ui/dom.ts'
 import { keepPinnedTrust, listPairChoices } from './network-changes.ts'
 
 const pin = initPin()

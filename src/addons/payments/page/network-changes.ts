@@ -1,7 +1,7 @@
 /** Decides what the payments page keeps when it loads the node's network again. */
 
-import type { Network } from '../../../api/web/dashboard/state/api-types.ts'
-import { mayBeSameNetwork } from '../../../api/web/dashboard/state/network-identity.ts'
+import type { Network } from '../../../api/web/site/api-types.ts'
+import { mayBeSameNetwork } from '../../../api/web/site/network-identity.ts'
 
 /**
  * A client follows signed changes from a confirmed version by itself, and a lagging node may not know that version.

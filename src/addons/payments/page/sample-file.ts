@@ -1,5 +1,5 @@
-import { buildPath, fetchJson } from '../../../api/web/dashboard/state/api-client.ts'
-import { formatTime } from '../../../api/web/dashboard/ui/time-format.ts'
+import { buildPath, fetchJson } from '../../../api/web/site/api-client.ts'
+import { formatTime } from '../../../api/web/site/ui/time-format.ts'
 import { computeFinalTimeMs } from '../../../protocol/finality.ts'
 
 /** The fields of `/v1/rounds` that the sample needs. */

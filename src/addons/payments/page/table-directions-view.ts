@@ -1,6 +1,6 @@
 /** Shows the questions whether whole tables were sent as one question, with one choice per table. */
 
-import { el } from '../../../api/web/dashboard/ui/dom.ts'
+import { el } from '../../../api/web/site/ui/dom.ts'
 import type { Question, UnsignedTable } from '../mapping/questions.ts'
 import { TABLE_DIRECTIONS_FIELD, formatReceivedTables } from './question-fields.ts'
 

@@ -1,7 +1,7 @@
 /** The entry point of `/docs`, the API reference. It starts Swagger UI. */
 
-import { fetchJson } from '../dashboard/state/api-client.ts'
-import { confirmNetwork } from '../dashboard/verification/confirm-network.ts'
+import { fetchJson } from '../site/api-client.ts'
+import { confirmNetwork } from '../site/confirm-network.ts'
 import { initThemeButton } from '../site/header.ts'
 import { initPin } from '../site/pin.ts'
 import { type OpenApiDocument, adaptDocument } from './displayed-document.ts'

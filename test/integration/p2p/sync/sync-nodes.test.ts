@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
-import type { SeenNode } from '../../../../src/api/web/dashboard/state/api-types.ts'
+import type { SeenNode } from '../../../../src/api/web/site/api-types.ts'
 import type { PriceRow } from '../../../../src/core/consensus/price-rows.ts'
 import { openStream } from '../../../helpers/api/event-reader.ts'
 import { requestWithRetry } from '../../../helpers/api/request-with-retry.ts'

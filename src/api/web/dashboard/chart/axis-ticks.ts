@@ -1,7 +1,7 @@
 /** Chooses the positions of the chart's axis labels, at values that are easy to read. */
 
-import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../ui/time-format.ts'
-import type { TimeWindow } from './chart-data.ts'
+import type { TimeWindow } from '../../site/time-ranges.ts'
+import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '../../site/ui/time-format.ts'
 
 interface Ticks {
   readonly values: readonly number[]

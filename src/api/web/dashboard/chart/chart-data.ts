@@ -1,28 +1,10 @@
 /** Computes what the price chart shows: its time window, its points and its extreme prices. Nothing here touches the DOM. */
 
 import { formatCount } from '../../../../lib/text.ts'
-import type { RoundJson } from '../state/api-types.ts'
-import { chooseDecimals, formatDisplayPrice } from '../ui/price-format.ts'
-import { DAY_MS, HOUR_MS } from '../ui/time-format.ts'
-
-/** The time ranges that the user can select. `label` is the button's text, and `name` its long form. A null `spanMs` is unlimited. */
-export const TIME_RANGES = [
-  { id: '1h', label: '1 h', name: '1 hour', spanMs: HOUR_MS },
-  { id: '6h', label: '6 h', name: '6 hours', spanMs: 6 * HOUR_MS },
-  { id: '24h', label: '24 h', name: '24 hours', spanMs: DAY_MS },
-  { id: '7d', label: '7 d', name: '7 days', spanMs: 7 * DAY_MS },
-  { id: 'all', label: 'All', name: 'all prices', spanMs: null },
-] as const
-
-/** The last 24 hours. */
-const DEFAULT_TIME_RANGE = TIME_RANGES[2]
-
-export type RangeId = (typeof TIME_RANGES)[number]['id']
-
-/** Returns the range with this id, or the default range if the id is missing or unknown. */
-export function getTimeRange(id: string | null): (typeof TIME_RANGES)[number] {
-  return TIME_RANGES.find((range) => range.id === id) ?? DEFAULT_TIME_RANGE
-}
+import type { RoundJson } from '../../site/api-types.ts'
+import { type RangeId, type TimeWindow, getTimeRange } from '../../site/time-ranges.ts'
+import type { Gap } from '../../site/ui/gap.ts'
+import { chooseDecimals, formatDisplayPrice } from '../../site/ui/price-format.ts'
 
 /** How many rounds the page requests from the API at a time. */
 export const ROUNDS_PER_PAGE = 500
@@ -32,11 +14,6 @@ export const MAX_LOADED_ROUNDS = 10_000
 /** Returns when a round's price was observed. An invalid row can claim any time, so the result is clamped to the round. */
 export function getObservedMs({ time, startTime, endTime }: RoundJson): number {
   return Math.max(Date.parse(startTime), Math.min(Date.parse(time), Date.parse(endTime)))
-}
-
-export interface TimeWindow {
-  readonly fromMs: number
-  readonly toMs: number
 }
 
 /** The window spans at least this many rounds, even if the network has fewer prices. */
@@ -78,12 +55,6 @@ export function zoomWindow({ fromMs, toMs }: TimeWindow, factor: number, bounds:
 export function mergeRounds(preferred: readonly RoundJson[], others: readonly RoundJson[]): readonly RoundJson[] {
   const byNumber = new Map([...others, ...preferred].map((round) => [round.round, round]))
   return [...byNumber.values()].toSorted((a, b) => b.round - a.round)
-}
-
-/** A range of consecutive rounds without a price. Both ends are inclusive. */
-export interface Gap {
-  readonly first: number
-  readonly last: number
 }
 
 export function isGap(entry: RoundJson | Gap): entry is Gap {

@@ -1,10 +1,10 @@
 import { formatCount } from '../../../../lib/text.ts'
+import { getElement, setText } from '../../site/ui/dom.ts'
+import { formatDurationRoundedUp } from '../../site/ui/time-format.ts'
 import type { LiveRound } from '../round/live-round.ts'
 import { describeMissingQuorum, isIsolated } from '../signers/signer-status.ts'
 import { getNextRound } from '../state/missing-rounds.ts'
 import { type PageState, getSettings, hasTooFewPricesForChart } from '../state/page-state.ts'
-import { getElement, setText } from '../ui/dom.ts'
-import { formatDurationRoundedUp } from '../ui/time-format.ts'
 import { renderIsolationAdvice } from './isolation-advice.ts'
 
 /** Shows a message about the next price instead of the chart, while there are too few prices to draw a line. */

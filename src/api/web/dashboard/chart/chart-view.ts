@@ -1,18 +1,17 @@
+import type { RoundJson } from '../../site/api-types.ts'
+import { toZoomChanges } from '../../site/page-link.ts'
+import { type RangeId, TIME_RANGES, type TimeWindow } from '../../site/time-ranges.ts'
+import { announce, el, getElement, patchChildren, setAttributes, setText, svg } from '../../site/ui/dom.ts'
+import { describeGap } from '../../site/ui/gap.ts'
+import { chooseDecimalsForRounds, formatDisplayPrice } from '../../site/ui/price-format.ts'
+import { formatTime, formatWindow } from '../../site/ui/time-format.ts'
 import { openRoundByNumber } from '../price/price-dialog.ts'
-import type { RoundJson } from '../state/api-types.ts'
-import { describeGap, getLastPastDueRoundInWindow } from '../state/missing-rounds.ts'
-import { toZoomChanges } from '../state/page-link.ts'
+import { getLastPastDueRoundInWindow } from '../state/missing-rounds.ts'
 import { type Page, type PageState, findUnloadedBeforeMs, getSettings, getVisibleRounds } from '../state/page-state.ts'
-import { announce, el, getElement, patchChildren, setAttributes, setText, svg } from '../ui/dom.ts'
-import { chooseDecimalsForRounds, formatDisplayPrice } from '../ui/price-format.ts'
-import { formatTime, formatWindow } from '../ui/time-format.ts'
 import {
   type ChartPoint,
   MAX_LOADED_ROUNDS,
   type PriceExtent,
-  type RangeId,
-  TIME_RANGES,
-  type TimeWindow,
   computeChartPoints,
   computeExtent,
   computeWindow,

@@ -1,10 +1,11 @@
 /** Draws the price chart as SVG. Colors and the font size come from the stylesheet, and spacing scales with the font size. */
 
-import { type Content, getElement, patchChildren, svg } from '../ui/dom.ts'
-import { formatPriceTicks } from '../ui/price-format.ts'
-import { formatTimeTick, formatTimeZone } from '../ui/time-format.ts'
+import type { TimeWindow } from '../../site/time-ranges.ts'
+import { type Content, getElement, patchChildren, svg } from '../../site/ui/dom.ts'
+import { formatPriceTicks } from '../../site/ui/price-format.ts'
+import { formatTimeTick, formatTimeZone } from '../../site/ui/time-format.ts'
 import { computePriceTicks, computeTimeTicks } from './axis-ticks.ts'
-import { type ChartPoint, type TimeWindow, isGap } from './chart-data.ts'
+import { type ChartPoint, isGap } from './chart-data.ts'
 
 /** A price that is marked with a horizontal line and a label on the price axis. */
 export interface PriceLevel {

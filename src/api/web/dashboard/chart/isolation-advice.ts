@@ -1,10 +1,10 @@
 /** Lists what the operator of a node without any peer can do next. `explainIsolation` writes the same advice to the node's log. */
 
 import { SIMULATED_SUFFIX } from '../../../../protocol/network.ts'
-import type { Network } from '../state/api-types.ts'
+import type { Network } from '../../site/api-types.ts'
+import { getElement } from '../../site/ui/dom.ts'
+import { createCopyBlock, createList, createParagraph } from '../../site/ui/elements.ts'
 import type { PageState } from '../state/page-state.ts'
-import { getElement } from '../ui/dom.ts'
-import { createCopyBlock, createList, createParagraph } from '../ui/elements.ts'
 
 interface Choice {
   readonly goal: string

@@ -1,7 +1,7 @@
 /** Decides which nodes, links and labels the network diagram shows, and where. Lengths are in units of the SVG view box. */
 
+import type { SeenNode } from '../../site/api-types.ts'
 import { compareByName } from '../signers/signer-order.ts'
-import type { SeenNode } from '../state/api-types.ts'
 import type { PageState } from '../state/page-state.ts'
 import { type BootstrapState, getBootstrapState, getNodeCondition, isUpToDate } from './node-condition.ts'
 

@@ -1,5 +1,6 @@
 import { formatCount } from '../../../../lib/text.ts'
 import { showNetworkInHeader } from '../../site/header.ts'
+import { showText } from '../../site/ui/dom.ts'
 import { getFreshness } from '../price/price-verdict.ts'
 import {
   getPriceProblems,
@@ -10,7 +11,6 @@ import {
   isWaitingForOtherNodes,
 } from '../signers/signer-status.ts'
 import { type PageState, getSettings } from '../state/page-state.ts'
-import { showText } from '../ui/dom.ts'
 import { describeSilentNodes, getSignerNoun, isUpToDate } from './node-condition.ts'
 
 interface HeaderStatus {

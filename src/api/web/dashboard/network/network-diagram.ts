@@ -1,6 +1,6 @@
+import { type Content, svg } from '../../site/ui/dom.ts'
+import { type SignerNames, shortenHex, shortenPeerId, truncateName } from '../../site/ui/format.ts'
 import type { PageState } from '../state/page-state.ts'
-import { type Content, svg } from '../ui/dom.ts'
-import { type SignerNames, shortenHex, shortenPeerId, truncateName } from '../ui/format.ts'
 import {
   CIRCLE_RADIUS,
   DIAGRAM_CENTER,

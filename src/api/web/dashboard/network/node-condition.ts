@@ -1,9 +1,9 @@
 /** Describes the condition and the connections of other nodes, as seen by the node that serves the page. */
 
 import { formatCount, formatList } from '../../../../lib/text.ts'
-import type { Network, SeenNode } from '../state/api-types.ts'
+import type { Network, SeenNode } from '../../site/api-types.ts'
+import { formatSigner, shortenPeerId } from '../../site/ui/format.ts'
 import type { PageState } from '../state/page-state.ts'
-import { formatSigner, shortenPeerId } from '../ui/format.ts'
 
 /**
  * The API reports a node as `here` (online and up to date), `behind` (online but lagging) or `gone` (offline). The page adds

@@ -1,13 +1,13 @@
 import { formatClockOffset } from '../../../../lib/text.ts'
+import type { SeenNode } from '../../site/api-types.ts'
+import { type Content, el } from '../../site/ui/dom.ts'
+import { type Facts, createFactList } from '../../site/ui/elements.ts'
+import { type SignerNames, formatSigner, shortenPeerId } from '../../site/ui/format.ts'
+import { createSignerCell, createHtmlTable } from '../../site/ui/html-table.ts'
+import { formatAge, formatDuration, formatTime } from '../../site/ui/time-format.ts'
 import { compareByName } from '../signers/signer-order.ts'
-import type { SeenNode } from '../state/api-types.ts'
 import type { BootstrapNode, NodeSnapshot, PageState } from '../state/page-state.ts'
 import type { DialogContent } from '../ui/dialog.ts'
-import { type Content, el } from '../ui/dom.ts'
-import { type Facts, createFactList } from '../ui/elements.ts'
-import { type SignerNames, formatSigner, shortenPeerId } from '../ui/format.ts'
-import { createSignerCell, createHtmlTable } from '../ui/html-table.ts'
-import { formatAge, formatDuration, formatTime } from '../ui/time-format.ts'
 import {
   OUTDATED_LABEL,
   describeCondition,

@@ -1,11 +1,11 @@
 import { formatClockOffset } from '../../../../lib/text.ts'
+import type { Network } from '../../site/api-types.ts'
+import { shortenPeerId } from '../../site/ui/format.ts'
+import { type HtmlRow, createSignerCell, createHtmlTable } from '../../site/ui/html-table.ts'
+import { formatAge, formatDuration, formatTableTime, formatTimeZone } from '../../site/ui/time-format.ts'
 import { compareByName } from '../signers/signer-order.ts'
 import { getSignerAvailability, isNotSigning } from '../signers/signer-status.ts'
-import type { Network } from '../state/api-types.ts'
 import type { BootstrapNode, NodeSnapshot, PageState } from '../state/page-state.ts'
-import { shortenPeerId } from '../ui/format.ts'
-import { type HtmlRow, createSignerCell, createHtmlTable } from '../ui/html-table.ts'
-import { formatAge, formatDuration, formatTableTime, formatTimeZone } from '../ui/time-format.ts'
 import {
   CONDITION_LABELS,
   NOT_SIGNING_LABEL,

@@ -1,10 +1,15 @@
 /** The "Recent rounds" list on the network page. A statement is one signer's proposed price for one pair and round. */
 
 import { formatCount } from '../../../../lib/text.ts'
+import type { PendingStatement, PriceJson } from '../../site/api-types.ts'
+import { type Content, el } from '../../site/ui/dom.ts'
+import { createParagraph } from '../../site/ui/elements.ts'
+import { type HtmlRow, createSection, createSignerCell, createHtmlTable } from '../../site/ui/html-table.ts'
+import { chooseDecimals, formatDisplayPrice, isDecimal } from '../../site/ui/price-format.ts'
+import { formatCountdown, formatRoundTime, formatTableTime, formatTimeZone } from '../../site/ui/time-format.ts'
 import { getStatementDialog } from '../price/price-dialog.ts'
 import { CHECK_LABELS } from '../price/price-verdict.ts'
 import { hasQuorum, isRefusedOrIgnored } from '../round/live-round.ts'
-import type { PendingStatement, PriceJson } from '../state/api-types.ts'
 import {
   LISTED_ROUNDS,
   type Page,
@@ -13,11 +18,6 @@ import {
   getPricesLimit,
   getQuietLeftMs,
 } from '../state/page-state.ts'
-import { type Content, el } from '../ui/dom.ts'
-import { createParagraph } from '../ui/elements.ts'
-import { type HtmlRow, createSection, createSignerCell, createHtmlTable } from '../ui/html-table.ts'
-import { chooseDecimals, formatDisplayPrice, isDecimal } from '../ui/price-format.ts'
-import { formatCountdown, formatRoundTime, formatTableTime, formatTimeZone } from '../ui/time-format.ts'
 import { type CheckState, getCheckState, priceToRow } from '../verification/row-checker.ts'
 
 /** The newest round starts out expanded, unless its statements would push the other rounds off the screen. */

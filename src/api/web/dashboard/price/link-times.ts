@@ -2,7 +2,7 @@
  * Chooses the times in links to prices. A link shows the latest price at exactly its time, and so does the dialog that created it.
  * Otherwise the two could settle on different prices.
  */
-import type { RoundPrice } from '../state/api-types.ts'
+import type { RoundPrice } from '../../site/api-types.ts'
 import { type PageState, getSettings } from '../state/page-state.ts'
 
 /** Returns the present time. This computer's clock may be a few seconds behind the latest price. */

@@ -1,10 +1,10 @@
 import { isExchange, splitSignedSource } from '../../../../core/sources/exchanges.ts'
 import { formatCount, formatList } from '../../../../lib/text.ts'
 import { UNISWAP } from '../../../../protocol/uniswap-v3.ts'
+import { el, getElement, patchChildren } from '../../site/ui/dom.ts'
+import { formatInterval } from '../../site/ui/time-format.ts'
 import { getCurrentSigners } from '../signers/signer-status.ts'
 import type { PageState } from '../state/page-state.ts'
-import { el, getElement, patchChildren } from '../ui/dom.ts'
-import { formatInterval } from '../ui/time-format.ts'
 
 /** A fragment of the introduction. Fragments that are specific to this network are emphasized. */
 export type IntroFragment = string | { readonly emphasis: string }

@@ -1,11 +1,11 @@
+import { localizeMessage } from '../../site/ui/format.ts'
+import { formatTimeToMinute } from '../../site/ui/time-format.ts'
 import type { LiveRound } from '../round/live-round.ts'
 import { describeBlockedRound, getPriceProblems } from '../signers/signer-status.ts'
 import { findLatestMissedRound } from '../state/missing-rounds.ts'
 import { describeClockOffset } from '../state/network-time.ts'
 import { type Page, hasTooFewPricesForChart } from '../state/page-state.ts'
 import { describeDatabaseOutage } from '../state/unstored-rounds.ts'
-import { localizeMessage } from '../ui/format.ts'
-import { formatTimeToMinute } from '../ui/time-format.ts'
 
 /**
  * Returns the warning below the latest price. It reports a wrong clock, a database outage, or the reason why there is no new

@@ -1,7 +1,7 @@
 import { encodeQR } from 'qr'
-import { fetchJson } from '../state/api-client.ts'
-import { type Content, el, svg } from '../ui/dom.ts'
-import { createParagraph } from '../ui/elements.ts'
+import { fetchJson } from '../../site/api-client.ts'
+import { type Content, el, svg } from '../../site/ui/dom.ts'
+import { createParagraph } from '../../site/ui/elements.ts'
 import { buildPeerPageLink } from './peer-page-link.ts'
 
 /** Scanners need a blank border around a QR code. It is measured in squares of the code. */

@@ -6,10 +6,10 @@
 import { getDayOfRound, getDayStartMs } from '../../../../protocol/days/day-record.ts'
 import { isSimulatedNetwork } from '../../../../protocol/network.ts'
 import type { Round } from '../../../../protocol/statement.ts'
-import type { RoundJson, SignedDaysJson } from '../state/api-types.ts'
+import type { RoundJson, SignedDaysJson } from '../../site/api-types.ts'
+import { localizeMessage } from '../../site/ui/format.ts'
+import { MINUTE_MS, formatRoundTime, formatTimeOfDay } from '../../site/ui/time-format.ts'
 import type { Page, PageState } from '../state/page-state.ts'
-import { localizeMessage } from '../ui/format.ts'
-import { MINUTE_MS, formatRoundTime, formatTimeOfDay } from '../ui/time-format.ts'
 import { type RowCheck, roundToRow } from '../verification/row-checker.ts'
 
 interface SignedDayStatus {

@@ -1,9 +1,9 @@
 import { type Result, isErr } from '../../../../lib/result.ts'
+import { fetchJson } from '../../site/api-client.ts'
+import type { Network } from '../../site/api-types.ts'
 import { withPin } from '../../site/pin.ts'
-import { fetchJson } from '../state/api-client.ts'
-import type { Network } from '../state/api-types.ts'
-import { type Content, el, toNodes } from '../ui/dom.ts'
-import { createCopyBlock, createParagraph } from '../ui/elements.ts'
+import { type Content, el, toNodes } from '../../site/ui/dom.ts'
+import { createCopyBlock, createParagraph } from '../../site/ui/elements.ts'
 import { loadPhoneSection } from './phone-section.ts'
 import * as code from './usage-code.ts'
 

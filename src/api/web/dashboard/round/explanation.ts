@@ -1,8 +1,8 @@
-import { fetchJson } from '../state/api-client.ts'
-import type { Explanation } from '../state/api-types.ts'
-import { type Content, el } from '../ui/dom.ts'
-import { createList, createParagraph } from '../ui/elements.ts'
-import { localizeMessage } from '../ui/format.ts'
+import { fetchJson } from '../../site/api-client.ts'
+import type { Explanation } from '../../site/api-types.ts'
+import { type Content, el } from '../../site/ui/dom.ts'
+import { createList, createParagraph } from '../../site/ui/elements.ts'
+import { localizeMessage } from '../../site/ui/format.ts'
 
 /**
  * Loads the node's explanation of what happened to a round or a statement, and returns it as dialog content.

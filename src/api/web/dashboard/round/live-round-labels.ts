@@ -1,11 +1,11 @@
 /** Provides the labels and messages that describe the live round (the round being signed), for the round panel and its dialogs. */
 
 import { formatCount } from '../../../../lib/text.ts'
+import { chooseDecimalsForRounds, formatDisplayPrice } from '../../site/ui/price-format.ts'
+import { formatCountdown, formatDuration, formatTableTime } from '../../site/ui/time-format.ts'
 import { CONDITION_LABELS, NOT_SIGNING_LABEL } from '../network/node-condition.ts'
 import { getSignerAvailability } from '../signers/signer-status.ts'
 import { type PageState, getSettings } from '../state/page-state.ts'
-import { chooseDecimalsForRounds, formatDisplayPrice } from '../ui/price-format.ts'
-import { formatCountdown, formatDuration, formatTableTime } from '../ui/time-format.ts'
 import type { LiveRound, RoundPhase, SignerInRound, SignerStatus } from './live-round.ts'
 
 const STATUS_LABELS: Readonly<Record<Exclude<SignerStatus, 'offline'>, string>> = {

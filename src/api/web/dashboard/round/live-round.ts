@@ -4,6 +4,7 @@
  */
 
 import { getRoundAt } from '../../../../protocol/statement.ts'
+import type { PendingStatement, RoundJson } from '../../site/api-types.ts'
 import { type NodeCondition, isOnline } from '../network/node-condition.ts'
 import {
   getPriceProblems,
@@ -12,7 +13,6 @@ import {
   isNotSigning,
   isStarting,
 } from '../signers/signer-status.ts'
-import type { PendingStatement, RoundJson } from '../state/api-types.ts'
 import { type PageState, getSettings, getQuietLeftMs } from '../state/page-state.ts'
 
 /**

@@ -1,12 +1,18 @@
 import { formatCount } from '../../../../lib/text.ts'
+import { el, getElement, patchChildren, setAttributes, setText } from '../../site/ui/dom.ts'
+import { createButton, createParagraph } from '../../site/ui/elements.ts'
+import { formatSigner } from '../../site/ui/format.ts'
+import {
+  formatCountdown,
+  formatDateTime,
+  formatDuration,
+  formatInterval,
+  formatRoundTime,
+} from '../../site/ui/time-format.ts'
 import { openSignerDialog } from '../signers/signer-dialog.ts'
 import { describeBlockedRound } from '../signers/signer-status.ts'
 import { type Page, type PageState, getSettings } from '../state/page-state.ts'
 import type { DialogContent } from '../ui/dialog.ts'
-import { el, getElement, patchChildren, setAttributes, setText } from '../ui/dom.ts'
-import { createButton, createParagraph } from '../ui/elements.ts'
-import { formatSigner } from '../ui/format.ts'
-import { formatCountdown, formatDateTime, formatDuration, formatInterval, formatRoundTime } from '../ui/time-format.ts'
 import { loadExplanation } from './explanation.ts'
 import {
   type RoundStep,

@@ -2,12 +2,12 @@
 
 import { groupIntoRanges } from '../../../../lib/ranges.ts'
 import { formatCount } from '../../../../lib/text.ts'
-import { fetchJson } from '../state/api-client.ts'
-import type { Explanation } from '../state/api-types.ts'
+import { fetchJson } from '../../site/api-client.ts'
+import type { Explanation } from '../../site/api-types.ts'
+import { svg } from '../../site/ui/dom.ts'
+import { formatRoundTime } from '../../site/ui/time-format.ts'
 import { fetchFailureReason, getLastPastDueRound } from '../state/missing-rounds.ts'
 import { type PageState, getSettings } from '../state/page-state.ts'
-import { svg } from '../ui/dom.ts'
-import { formatRoundTime } from '../ui/time-format.ts'
 import { getSignersAt } from './signer-status.ts'
 
 /**

@@ -1,15 +1,15 @@
 import { formatCount, toSentence } from '../../../../lib/text.ts'
+import { fetchJson } from '../../site/api-client.ts'
+import type { Explanation, PendingStatement } from '../../site/api-types.ts'
+import { type Content, el } from '../../site/ui/dom.ts'
+import { createButton, createList, createParagraph } from '../../site/ui/elements.ts'
+import { formatSigner, localizeMessage } from '../../site/ui/format.ts'
+import { formatTime } from '../../site/ui/time-format.ts'
 import { getNodeDialog } from '../network/node-details.ts'
 import { formatProposedPrice } from '../round/live-round-labels.ts'
 import { type SignerInRound, getLiveRound } from '../round/live-round.ts'
-import { fetchJson } from '../state/api-client.ts'
-import type { Explanation, PendingStatement } from '../state/api-types.ts'
 import { type Page, type PageState, getSettings } from '../state/page-state.ts'
 import type { DialogContent } from '../ui/dialog.ts'
-import { type Content, el } from '../ui/dom.ts'
-import { createButton, createList, createParagraph } from '../ui/elements.ts'
-import { formatSigner, localizeMessage } from '../ui/format.ts'
-import { formatTime } from '../ui/time-format.ts'
 import {
   computeSignerActivity,
   describeActivity,

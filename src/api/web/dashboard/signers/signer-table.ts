@@ -1,3 +1,5 @@
+import { el } from '../../site/ui/dom.ts'
+import { type HtmlRow, createSection, createSignerCell, createHtmlTable } from '../../site/ui/html-table.ts'
 import {
   CONDITION_LABELS,
   NOT_SIGNING_LABEL,
@@ -6,8 +8,6 @@ import {
   isUpToDate,
 } from '../network/node-condition.ts'
 import { DEFAULT_TABLE_ROWS, type Page, type PageState } from '../state/page-state.ts'
-import { el } from '../ui/dom.ts'
-import { type HtmlRow, createSection, createSignerCell, createHtmlTable } from '../ui/html-table.ts'
 import { ACTIVITY_ROUNDS, computeSignerActivity, describeActivity, drawActivityBar } from './signer-activity.ts'
 import { openSignerDialog } from './signer-dialog.ts'
 import { getSignerAvailability, isNotSigning } from './signer-status.ts'

@@ -3,8 +3,8 @@
  * prices would look new.
  */
 
-import { formatDurationRoundedUp } from '../ui/time-format.ts'
-import type { Network } from './api-types.ts'
+import type { Network } from '../../site/api-types.ts'
+import { formatDurationRoundedUp } from '../../site/ui/time-format.ts'
 
 /** Smaller differences are ignored, because clocks commonly differ by a few seconds. */
 const TOLERANCE_MS = 10_000

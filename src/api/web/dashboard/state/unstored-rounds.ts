@@ -6,9 +6,9 @@
 import { formatCount, toSentence } from '../../../../lib/text.ts'
 import { selectMedianStatement } from '../../../../protocol/median-statement.ts'
 import { type Price, isPriceParseError, parsePrice } from '../../../../protocol/price.ts'
+import type { PriceJson, ProvedPrice, RoundJson } from '../../site/api-types.ts'
+import { formatTimeToMinute } from '../../site/ui/time-format.ts'
 import { mergeRounds } from '../chart/chart-data.ts'
-import { formatTimeToMinute } from '../ui/time-format.ts'
-import type { PriceJson, ProvedPrice, RoundJson } from './api-types.ts'
 import { type PageState, getSettings } from './page-state.ts'
 
 /** Explains a database outage, or why rounds could not be loaded. Returns an empty string if the database works. */

@@ -1,7 +1,7 @@
-import { formatError } from '../state/api-client.ts'
+import { formatError } from '../../site/api-client.ts'
+import { type Content, getElement, setText, toNodes } from '../../site/ui/dom.ts'
+import { createParagraph } from '../../site/ui/elements.ts'
 import { DialogLoader, type LoadDetails } from './dialog-loader.ts'
-import { type Content, getElement, setText, toNodes } from './dom.ts'
-import { createParagraph } from './elements.ts'
 
 export interface DialogContent {
   readonly title: string

@@ -20,7 +20,7 @@ import {
 } from '../../../../../src/addons/payments/page/review-choices.ts'
 import { describeValuation } from '../../../../../src/addons/payments/page/valuation.ts'
 import type { ValuedFiles } from '../../../../../src/addons/payments/value-files.ts'
-import type { Network } from '../../../../../src/api/web/dashboard/state/api-types.ts'
+import type { Network } from '../../../../../src/api/web/site/api-types.ts'
 import { readTable, readTables } from '../../../../helpers/addons/payments/payment-tables.ts'
 
 function createQuestion(

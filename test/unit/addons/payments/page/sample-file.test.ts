@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'
 import { createSampleCsv } from '../../../../../src/addons/payments/page/sample-file.ts'
-import { formatTime } from '../../../../../src/api/web/dashboard/ui/time-format.ts'
+import { formatTime } from '../../../../../src/api/web/site/ui/time-format.ts'
 import { computeFinalTimeMs } from '../../../../../src/protocol/finality.ts'
 
 const INTERVAL_MS = 600_000

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { MAX_FILE_BYTES } from '../../../../../src/addons/payments/files/limits.ts'
-import { changeTreatment, groupRows } from '../../../../../src/addons/payments/mapping/review.ts'
 import type { Treatment } from '../../../../../src/addons/payments/mapping/mapping.ts'
+import { changeTreatment, groupRows } from '../../../../../src/addons/payments/mapping/review.ts'
 import {
   type PageNode,
   type PageResult,
@@ -10,7 +10,7 @@ import {
   PaymentsSession,
 } from '../../../../../src/addons/payments/page/session.ts'
 import type { OpenedPayments, ValueRequest } from '../../../../../src/addons/payments/value-files.ts'
-import type { Network } from '../../../../../src/api/web/dashboard/state/api-types.ts'
+import type { Network } from '../../../../../src/api/web/site/api-types.ts'
 import { toSignedVersionJson } from '../../../../../src/protocol/members/version-json.ts'
 import { firstVersion } from '../../../../helpers/agreements/members/version-chains.ts'
 import { simulateNodes } from '../../../../helpers/client/simulated-nodes.ts'

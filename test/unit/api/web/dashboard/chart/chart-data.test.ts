@@ -2,7 +2,6 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { computePriceTicks, computeTimeTicks } from '../../../../../../src/api/web/dashboard/chart/axis-ticks.ts'
 import {
-  type RangeId,
   computeChartPoints,
   computeExtent,
   computeWindow,
@@ -12,9 +11,10 @@ import {
   selectRoundsAround,
   zoomWindow,
 } from '../../../../../../src/api/web/dashboard/chart/chart-data.ts'
-import type { RoundJson } from '../../../../../../src/api/web/dashboard/state/api-types.ts'
 import { EMPTY_STATE, findUnloadedBeforeMs } from '../../../../../../src/api/web/dashboard/state/page-state.ts'
-import { formatPriceTicks } from '../../../../../../src/api/web/dashboard/ui/price-format.ts'
+import type { RoundJson } from '../../../../../../src/api/web/site/api-types.ts'
+import type { RangeId } from '../../../../../../src/api/web/site/time-ranges.ts'
+import { formatPriceTicks } from '../../../../../../src/api/web/site/ui/price-format.ts'
 
 const INTERVAL_MS = 600_000
 const HOUR = 3_600_000

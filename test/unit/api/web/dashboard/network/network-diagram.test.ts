@@ -15,8 +15,8 @@ import {
 } from '../../../../../../src/api/web/dashboard/network/node-condition.ts'
 import { getBootstrapFacts, getNodeFacts } from '../../../../../../src/api/web/dashboard/network/node-details.ts'
 import { formatNodeCells } from '../../../../../../src/api/web/dashboard/network/node-table.ts'
-import type { Network, SeenNode } from '../../../../../../src/api/web/dashboard/state/api-types.ts'
 import { EMPTY_STATE, type PageState } from '../../../../../../src/api/web/dashboard/state/page-state.ts'
+import type { Network, SeenNode } from '../../../../../../src/api/web/site/api-types.ts'
 import { SampleNetwork } from '../../../../../helpers/browser/sample-network.ts'
 
 type Bootstraps = ReadonlyMap<string, 'connected' | 'gone'>

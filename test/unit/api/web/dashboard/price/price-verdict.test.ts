@@ -10,7 +10,6 @@ import {
   getShortVerdict,
   getTableStatus,
 } from '../../../../../../src/api/web/dashboard/price/price-verdict.ts'
-import type { ProvedPrice } from '../../../../../../src/api/web/dashboard/state/api-types.ts'
 import { EMPTY_STATE, type PageState } from '../../../../../../src/api/web/dashboard/state/page-state.ts'
 import {
   type CheckState,
@@ -18,6 +17,7 @@ import {
   getCheckState,
 } from '../../../../../../src/api/web/dashboard/verification/row-checker.ts'
 import type { RowResult } from '../../../../../../src/api/web/dashboard/verification/verify-row.ts'
+import type { ProvedPrice } from '../../../../../../src/api/web/site/api-types.ts'
 import { SampleNetwork } from '../../../../../helpers/browser/sample-network.ts'
 import { INTERVAL_MS, alice, bob } from '../../../../../helpers/protocol/statements.ts'
 

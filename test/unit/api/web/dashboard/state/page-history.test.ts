@@ -1,12 +1,8 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
-import { followNodeToWaitingRoom } from '../../../../../../src/api/web/dashboard/state/node-page.ts'
-import {
-  pushDialogEntry,
-  pushLinkChanges,
-  replaceLinkChanges,
-} from '../../../../../../src/api/web/dashboard/state/page-link.ts'
 import { renderWaitingRoomPage } from '../../../../../../src/api/pages/waiting-room.ts'
+import { followNodeToWaitingRoom } from '../../../../../../src/api/web/dashboard/state/node-page.ts'
+import { pushDialogEntry, pushLinkChanges, replaceLinkChanges } from '../../../../../../src/api/web/site/page-link.ts'
 import { testMembership } from '../../../../../helpers/agreements/members/test-membership.ts'
 
 const AT = '2026-12-03T14:05Z'

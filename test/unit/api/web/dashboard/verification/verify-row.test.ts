@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { isErr, unwrap } from '../../../../../../src/lib/result.ts'
-import type { ProofJson, ProvedPrice } from '../../../../../../src/api/web/dashboard/state/api-types.ts'
 import {
   type ReportedSettings,
   type RowResult,
@@ -10,19 +8,20 @@ import {
   toReportedRules,
   verifyRow,
 } from '../../../../../../src/api/web/dashboard/verification/verify-row.ts'
+import type { ProofJson, ProvedPrice } from '../../../../../../src/api/web/site/api-types.ts'
+import { isErr, unwrap } from '../../../../../../src/lib/result.ts'
+import { toSignedVersionJson } from '../../../../../../src/protocol/members/version-json.ts'
 import { type Price, formatPrice } from '../../../../../../src/protocol/price.ts'
 import { ANYONE } from '../../../../../../src/protocol/signer-set.ts'
 import type { Round } from '../../../../../../src/protocol/statement.ts'
-
-import { toSignedVersionJson } from '../../../../../../src/protocol/members/version-json.ts'
-import { readRepositoryFile } from '../../../../../helpers/documents.ts'
-import { SampleNetwork } from '../../../../../helpers/browser/sample-network.ts'
-import { INTERVAL_MS, alice, bob, carol } from '../../../../../helpers/protocol/statements.ts'
 import {
   createExcessSuccessors,
   firstVersion,
   nextVersion,
 } from '../../../../../helpers/agreements/members/version-chains.ts'
+import { SampleNetwork } from '../../../../../helpers/browser/sample-network.ts'
+import { readRepositoryFile } from '../../../../../helpers/documents.ts'
+import { INTERVAL_MS, alice, bob, carol } from '../../../../../helpers/protocol/statements.ts'
 
 const VECTORS = 'test/vectors/signed-days.json'
 const sample = new SampleNetwork({ rounds: 2 })

@@ -1,4 +1,4 @@
-import { parseRetryAfter } from '../../../../lib/http/retry-after.ts'
+import { parseRetryAfter } from '../../../lib/http/retry-after.ts'
 
 const DEFAULT_MAX_ATTEMPTS = 4
 const TIMEOUT_MS = 15_000

@@ -1,16 +1,12 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import {
-  formatLinkTime,
-  parsePageLink,
-  validatePageLink,
-} from '../../../../../../src/api/web/dashboard/state/page-link.ts'
-import { localizeMessage, shortenHex } from '../../../../../../src/api/web/dashboard/ui/format.ts'
+import { formatLinkTime, parsePageLink, validatePageLink } from '../../../../../../src/api/web/site/page-link.ts'
+import { localizeMessage, shortenHex } from '../../../../../../src/api/web/site/ui/format.ts'
 import {
   chooseDecimals,
   formatDisplayPrice,
   formatPriceWithSymbol,
-} from '../../../../../../src/api/web/dashboard/ui/price-format.ts'
+} from '../../../../../../src/api/web/site/ui/price-format.ts'
 import {
   formatAge,
   formatCountdown,
@@ -20,7 +16,7 @@ import {
   formatTimeOfDay,
   formatTimeZone,
   formatWindow,
-} from '../../../../../../src/api/web/dashboard/ui/time-format.ts'
+} from '../../../../../../src/api/web/site/ui/time-format.ts'
 import { formatClockOffset } from '../../../../../../src/lib/text.ts'
 
 function formatPrices(...prices: readonly string[]): readonly string[] {

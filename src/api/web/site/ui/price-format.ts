@@ -1,7 +1,7 @@
 /** Formats prices for display. The API sends prices as exact decimal strings, and the page rounds them. */
 
 import { memoize } from '../../../../lib/memoize.ts'
-import type { RoundJson } from '../state/api-types.ts'
+import type { RoundJson } from '../api-types.ts'
 
 const DECIMAL_PATTERN = /^(?<integer>\d{1,30})(?:\.(?<fraction>\d{1,18}))?$/
 const CURRENCY_SYMBOLS: Readonly<Record<string, string>> = { USD: '$', EUR: '€', GBP: '£' }

@@ -1,7 +1,7 @@
-import type { Err } from '../../../../lib/result.ts'
-import { TIME_FORMAT_HINT, parseTime } from '../../../../lib/time.ts'
-import { type RangeId, type TimeWindow, getTimeRange } from '../chart/chart-data.ts'
-import { SECOND_MS } from '../ui/time-format.ts'
+import type { Err } from '../../../lib/result.ts'
+import { TIME_FORMAT_HINT, parseTime } from '../../../lib/time.ts'
+import { type RangeId, type TimeWindow, getTimeRange } from './time-ranges.ts'
+import { SECOND_MS } from './ui/time-format.ts'
 
 /** The part of the page's state that is kept in the URL, so that a reload or a shared link shows the same view. */
 export interface PageLink {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
-import { fetchJson } from '../../../../../../src/api/web/dashboard/state/api-client.ts'
+import { fetchJson } from '../../../../../src/api/web/site/api-client.ts'
 
 describe('a request to the node', () => {
   it('is retried after the Retry-After time when the node is overloaded', async (t) => {

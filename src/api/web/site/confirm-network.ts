@@ -1,10 +1,10 @@
-import { isErr } from '../../../../lib/result.ts'
-import { dropExcessSuccessors } from '../../../../protocol/members/pinned-chain.ts'
-import { fetchJson, formatError } from '../state/api-client.ts'
-import type { Network } from '../state/api-types.ts'
-import { getInitialTrust, getPinnedTrust, showTrust } from '../../site/header.ts'
-import type { Pin } from '../../site/pin.ts'
-import { applyPin, resolvePin } from '../../site/resolve-pin.ts'
+import { isErr } from '../../../lib/result.ts'
+import { dropExcessSuccessors } from '../../../protocol/members/pinned-chain.ts'
+import { fetchJson, formatError } from './api-client.ts'
+import type { Network } from './api-types.ts'
+import { getInitialTrust, getPinnedTrust, showTrust } from './header.ts'
+import type { Pin } from './pin.ts'
+import { applyPin, resolvePin } from './resolve-pin.ts'
 
 /**
  * Confirms a node's description of its network with the reader's pin, for a page without a row checker. The header shows the outcome.

@@ -1,6 +1,6 @@
 /** Short names for the responses of the HTTP API. The fields are documented in `src/api/schemas`. */
 
-import type { ApiEvent, ApiJson } from '../../../schemas/api-schemas.ts'
+import type { ApiEvent, ApiJson } from '../../schemas/api-schemas.ts'
 
 /** A row of the `prices` table. */
 export type PriceJson = ApiJson<'Price'>

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { choosePair } from '../../../../../../src/api/web/dashboard/state/page-link.ts'
+import { choosePair } from '../../../../../src/api/web/site/page-link.ts'
 
 const PAIRS = ['BTC-USD', 'ETH-USD']
 
