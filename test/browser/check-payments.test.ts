@@ -48,6 +48,20 @@ async function pasteSigners(page: Page): Promise<void> {
 }
 
 describe('payments on the check page', { skip: WITHOUT_BROWSER }, () => {
+  it('are forgotten when the list is cleared', async (t) => {
+    const [proof = assert.fail(), table = assert.fail()] = await value(t, { '1.csv': createLedger(1) })
+    const { page } = await openPage(t, { network: CLIENT.network, client: CLIENT })
+    await checkFiles(page, { '1-valued.csv': editAmount(table) })
+    await checkFiles(page, { 'proof.html': proof })
+    const signWithTable = await getOverallSign(page)
+
+    await page.click('#clear button')
+    assert.deepEqual([await page.textContent('#results'), await page.textContent('#summary')], ['', ''])
+    assert.equal(await page.isVisible('#clear'), false)
+    await checkFiles(page, { 'proof.html': proof })
+    assert.notEqual(await getOverallSign(page), signWithTable)
+  })
+
   it('are invalid if a table was edited, in every order of dropping and pasting', async (t) => {
     const [proof = assert.fail(), first = assert.fail(), second = assert.fail()] = await value(t, {
       '1.csv': createLedger(1),

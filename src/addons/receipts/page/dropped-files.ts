@@ -34,6 +34,7 @@ export class DroppedFiles {
 
   clear(): void {
     this.#drops = []
+    this.#replacementNote = ''
   }
 
   /** Stops the running check, if any, so that it has no results. */
