@@ -115,10 +115,7 @@ CREATE TABLE IF NOT EXISTS settings (
 -- The file's inode, which reveals a copy
 CREATE TABLE IF NOT EXISTS place (inode TEXT NOT NULL) STRICT;`
 
-/**
- * What a file of the last release may be missing, so that a full disk must not block the start. Release 3.0 creates the tables
- * only in a network that signs days, and the index only if there is room.
- */
+/** What a file of release 4.0 or earlier may be missing, so that a full disk must not block the start. */
 const DEFERRABLE_SCHEMA = `
 -- The record that a key has signed for each day
 CREATE TABLE IF NOT EXISTS signed_days (
@@ -135,6 +132,14 @@ CREATE TABLE IF NOT EXISTS complete_days (
   day      INTEGER NOT NULL,
   document TEXT    NOT NULL,
   PRIMARY KEY (network, day)
+) STRICT, WITHOUT ROWID;
+
+-- The latest value of each price that must move, and since when it has been the same
+CREATE TABLE IF NOT EXISTS price_series (
+  key      TEXT PRIMARY KEY,
+  price    TEXT    NOT NULL,
+  since_ms INTEGER NOT NULL,
+  count    INTEGER NOT NULL
 ) STRICT, WITHOUT ROWID;
 
 CREATE INDEX IF NOT EXISTS outbox_by_time ON outbox (observed_at, id, parked);`

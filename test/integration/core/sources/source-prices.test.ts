@@ -12,7 +12,7 @@ import { getRoundAt } from '../../../../src/protocol/statement.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { SETTINGS as NETWORK } from '../../../helpers/p2p/test-sync.ts'
-import { NO_SOURCE_CLOCK } from '../../../helpers/no-guards.ts'
+import { NO_SERIES_STORE, NO_SOURCE_CLOCK } from '../../../helpers/no-guards.ts'
 
 const SETTINGS = { ...NETWORK, pairs: ['BTC-USD'], source: 'bitstamp.kraken' }
 const never = new AbortController().signal
@@ -104,7 +104,7 @@ describe('the exchanges of a network', () => {
     }
     const prices = createNetworkSource(
       { clock, logger: new RecordingLogger() },
-      { sources: ['kraken', 'bitstamp'], priceUrl: await startServer(t, clock), settings },
+      { ...NO_SERIES_STORE, sources: ['kraken', 'bitstamp'], priceUrl: await startServer(t, clock), settings },
     )
     const fetchUsedSources = async (): Promise<readonly string[]> => {
       assert.equal((await prices.fetch(['BTC-USD'], never)).observations.length, 1)
@@ -121,6 +121,7 @@ describe('the exchanges of a network', () => {
     const settings = createFixedSettings({ ...SETTINGS, source: 'kraken.later' })
     const components = { clock: new ManualClock(), logger: new RecordingLogger() }
     const prices = createNetworkSource(components, {
+      ...NO_SERIES_STORE,
       sources: ['kraken'],
       priceUrl: undefined,
       settings,

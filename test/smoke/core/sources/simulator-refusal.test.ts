@@ -5,6 +5,7 @@ import { createNetworkSource } from '../../../../src/core/sources/source-prices.
 import { systemClock } from '../../../../src/lib/clock.ts'
 import { createFixedSettings } from '../../../../src/protocol/network.ts'
 import { runCli } from '../../../helpers/cli/run-cli.ts'
+import { NO_SERIES_STORE } from '../../../helpers/no-guards.ts'
 import { SETTINGS } from '../../../helpers/p2p/test-sync.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
@@ -19,7 +20,12 @@ it("the simulator's prices are refused only under the name of one real market", 
   const accepted = []
   for (const source of ['coinbase', 'kraken', 'uniswap-v3', 'bitstamp.coinbase.kraken', 'acme', 'simulated']) {
     const settings = createFixedSettings({ ...SETTINGS, source })
-    const prices = createNetworkSource(components, { sources: ['coinbase'], priceUrl: new URL(server.url), settings })
+    const prices = createNetworkSource(components, {
+      ...NO_SERIES_STORE,
+      sources: ['coinbase'],
+      priceUrl: new URL(server.url),
+      settings,
+    })
     const { observations } = await prices.fetch(['ETH-USD'], t.signal)
     if (observations.length > 0) accepted.push(source)
   }

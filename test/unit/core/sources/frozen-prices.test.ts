@@ -110,22 +110,30 @@ describe('a frozen price from Coinbase', () => {
     assert.equal(observations[0]?.price, createObservation('ETH-USD', '3035', 0).price)
   })
 
-  it('is refused although a conversion keeps it moving', () => {
-    const exchanges = new Map([['coinbase', EXCHANGES.coinbase]])
-    const pairs = new Map([
-      ['ETH-USD', [{ source: 'coinbase', multiplyBy: 'EUR-USD' }]],
-      ['EUR-USD', [{ source: 'coinbase' }]],
-    ])
-    const listings = getListings({ exchanges, pairs }, ['ETH-USD'])
-    const components = { ...NO_SOURCE_CLOCK, clock: new ManualClock(), logger: new RecordingLogger() }
-    const prices = new FilePrices(components, listings, { maxDeviation: 10_000_000n })
-    const hasPrices = [0, 30, 60].map((minute) => {
-      const observe = (market: string) =>
-        createObservation(market, market === 'EUR-USD' ? `1.1${minute}` : '3000', minute * MINUTE_MS)
-      return (
-        'price' in prices.combine('ETH-USD', new Map(listings.map((listing) => [listing, observe(listing.market)])))
-      )
+  for (const [currency, isRefused] of [
+    ['EUR', true],
+    ['BTC', false],
+  ] as const) {
+    it(`is ${isRefused ? 'refused' : 'used'} as ETH-${currency}, although a conversion keeps it moving`, () => {
+      const conversion = `${currency}-USD`
+      const exchanges = new Map([['coinbase', EXCHANGES.coinbase]])
+      const pairs = new Map([
+        ['ETH-USD', [{ source: 'coinbase', multiplyBy: conversion }]],
+        [conversion, [{ source: 'coinbase' }]],
+      ])
+      const listings = getListings({ exchanges, pairs }, ['ETH-USD'])
+      const components = { ...NO_SOURCE_CLOCK, clock: new ManualClock(), logger: new RecordingLogger() }
+      const prices = new FilePrices(components, listings, { maxDeviation: 10_000_000n })
+      const hasPrices = [0, 30, 60].map((minute) => {
+        const observe = (market: string) => ({
+          ...createObservation(market, market === conversion ? `1.1${minute}` : '3000', minute * MINUTE_MS),
+          dollarRate: createObservation(market, `3000.${minute}1`, 0).price,
+        })
+        const results = new Map(listings.map((listing) => [listing, observe(listing.market)]))
+        return 'price' in prices.combine('ETH-USD', results)
+      })
+      assert.deepEqual(hasPrices, [true, true, !isRefused])
+      assert.equal(prices.medians.isFrozen('coinbase', 'ETH-USD'), true)
     })
-    assert.deepEqual(hasPrices, [true, true, false])
-  })
+  }
 })

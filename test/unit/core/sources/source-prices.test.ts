@@ -9,7 +9,7 @@ import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { SETTINGS } from '../../../helpers/p2p/test-sync.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { ScriptedFeed, failWith, returnPrices } from '../../../helpers/core/sources/scripted-feed.ts'
-import { NO_FROZEN_REFUSAL, NO_SOURCE_CLOCK } from '../../../helpers/no-guards.ts'
+import { NO_SERIES_STORE, NO_FROZEN_REFUSAL, NO_SOURCE_CLOCK } from '../../../helpers/no-guards.ts'
 
 const NAMES = ['coinbase', 'kraken', 'bitstamp', 'gemini']
 const never = new AbortController().signal
@@ -137,7 +137,7 @@ it("warns if a network's signed source gives the prices from GP_PRICEURL another
     const logger = new RecordingLogger()
     const settings = createFixedSettings({ ...SETTINGS, source })
     const options = { sources: ['coinbase'], priceUrl: new URL('http://127.0.0.1:9'), settings }
-    createNetworkSource({ clock: new ManualClock(), logger }, options)
+    createNetworkSource({ clock: new ManualClock(), logger }, { ...NO_SERIES_STORE, ...options })
     return logger.at('warn').length
   })
   assert.deepEqual(warningCounts, [1, 1, 0, 0])
@@ -147,7 +147,10 @@ it('uses no real exchange in a simulated network', () => {
   const simulated = { ...SETTINGS, network: 'acme-simulated', source: 'simulated' }
   const isUsable = [undefined, new URL('http://127.0.0.1:9')].map((priceUrl) => {
     const options = { sources: ['coinbase'], priceUrl, settings: createFixedSettings(simulated) }
-    const prices = createNetworkSource({ clock: new ManualClock(), logger: new RecordingLogger() }, options)
+    const prices = createNetworkSource(
+      { clock: new ManualClock(), logger: new RecordingLogger() },
+      { ...NO_SERIES_STORE, ...options },
+    )
     return prices.getSourceProblem(simulated) === undefined
   })
   assert.deepEqual(isUsable, [false, true])
