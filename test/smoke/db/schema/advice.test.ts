@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
-import { Client } from 'pg'
 import { DAY_MS } from '../../../../src/lib/time.ts'
 import { type TestDatabase, createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
@@ -44,22 +43,17 @@ describe('daily prices', () => {
     }
   })
 
-  it('are empty, and warn once, if the hours do not end after they start', async (t) => {
+  it('refuse hours that cross midnight, are empty or are missing', async (t) => {
     const database = await createDatabase(t)
-    const client = new Client(database.url)
-    await client.connect()
-    database.defer(() => client.end())
-    const severities: unknown[] = []
-    client.on('notice', ({ severity }) => severities.push(severity))
-
+    const read = (hours: (string | null)[]) => database.query("SELECT day FROM daily_prices('UTC', $1, $2)", hours)
     for (const hours of [
       ['23:00', '00:00'],
       ['17:00', '17:00'],
-      ['18:00', '17:00'],
+      [null, '17:00'],
     ]) {
-      const { rows } = await client.query("SELECT DISTINCT rounds, signed FROM daily_prices('UTC', $1, $2)", hours)
-      assert.deepEqual([rows, severities.splice(0)], [[{ rounds: '0', signed: false }], ['WARNING']], hours.join())
+      await assert.rejects(read(hours), { code: '22023' }, hours.join())
     }
+    assert.notDeepEqual(await read(['23:00', '24:00']), [])
   })
 
   it('have the same dates with any DateStyle', async (t) => {
