@@ -15,10 +15,10 @@ import { testSigner, testSigners } from '../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../helpers/temporary-directory.ts'
 import { until } from '../helpers/until.ts'
 
-/** Starts two statically configured signers. The second runs a release that doesn't always sign the current settings first. */
+/** Starts two statically configured signers. The second runs the last release. */
 async function startNetwork(t: TestContext): Promise<readonly MemberMachine[]> {
   const keys = testSigners(2)
-  const release = await buildRelease('3.0.0')
+  const release = await buildRelease()
   const source = await startCoinbaseMock()
   defer(t, () => source.close())
   const machines: MemberMachine[] = []
@@ -78,7 +78,7 @@ function waitForQuorum(machine: MemberMachine, quorum: number) {
 }
 
 describe('two static signers with a quorum of 2, of which one leaves', { timeout: 3_600_000 }, () => {
-  it("doesn't let the removed key sign earlier prices alone, even if it proposes the removal on 3.0.0", async (t) => {
+  it("doesn't let the removed key sign earlier prices alone, even if it proposes the removal itself", async (t) => {
     const machines = await startNetwork(t)
     const [stayer = assert.fail(), leaver = assert.fail()] = machines
     const leavingKey = testSigner(2).address

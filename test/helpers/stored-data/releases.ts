@@ -42,6 +42,7 @@ export const STORED_RELEASES: Readonly<Record<string, StoredRelease>> = {
     files: ['archive', 'valued table', 'mapping', 'backup'],
     backupFlags: ['--without-database'],
   },
+  '4.0.0': { commit: 'ca3b06f7f', files: ['archive', 'valued table', 'mapping', 'backup'] },
 }
 
 /** What the release has reported about its node. It is saved as `facts.json`. */
