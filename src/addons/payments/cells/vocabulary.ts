@@ -81,10 +81,6 @@ export const HEADERS = {
   party:
     compileTerms(`name, customer*, client*, buyer, payer, payee, employee*, contractor*, email, xpub, account id, user id, tx to,
     kunde*, mitarbeiter*`),
-  /** The names in these columns are expected to differ. A header that is missing here costs a question, but never a wrong total. */
-  customer:
-    compileTerms(`=customer, =client, =buyer, =payer, =name, =kunde, =cliente, =klant, =kund, =klient, =zakaznik, =musteri, =pelanggan,
-    =клиент, =клієнт, =客户, =客戶, =顧客, =고객`),
   /** Exceptions to `party`, such as labels that can change between two exports. */
   notParty: compileTerms('account name, wallet name, method name, note*, status, amount, currency, total, value'),
 } as const

@@ -23,6 +23,8 @@ export interface Sheet {
   readonly headerRow: number
   /** Every column that has a header or any content. */
   readonly columns: readonly Column[]
+  /** The index that each cell of its saved mapping's header has in this sheet. */
+  readonly savedOrder?: readonly number[] | undefined
   /** The columns that the header of the sheet's saved mapping doesn't have. */
   readonly addedColumns?: readonly Column[]
   /** The base asset, which is the asset whose payments are valued. For the pair `ETH-USD`, it is `ETH`. */

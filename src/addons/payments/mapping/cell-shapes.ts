@@ -4,8 +4,7 @@
 import { isCurrency } from '../cells/assets.ts'
 import { isDate } from '../cells/dates.ts'
 import { findTimeRemark } from '../cells/time-remarks.ts'
-import { HEADERS, normalizeText } from '../cells/vocabulary.ts'
-import type { Column } from '../files/columns.ts'
+import { normalizeText } from '../cells/vocabulary.ts'
 
 const UUID = String.raw`[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}`
 /** A reference such as `INV2026121400017CANCELED`. In a hash, the digits are scattered instead. */
@@ -45,17 +44,14 @@ function toShape(text: string): string {
   return shape === 'other' ? 'the word other' : shape
 }
 
-const FORMER_IDENTIFIERS = new RegExp(
-  [String.raw`[^\s@]{1,64}@\S+`, UUID, String.raw`0x[\da-f]+|\b(?=[a-z]{0,64}\d)[a-z\d]{16,}`].join('|'),
-  'gi',
-)
+const EMAIL_ADDRESSES = /[^\s@]{1,64}@\S+/g
 /** Matches the end of a cell, from a bracket or from a dash between spaces. */
 const REMARK_ON_NAME = /[([].*|(?<= )[–—-] .*/
 
-/** Returns the shape under which the mappings of release 3.0.0 list a cell. It leaves out names and remarks on dates. */
-export function getFormerShape(cell: string, column?: Column): string {
-  const isName = column !== undefined && HEADERS.customer.test(column.normalizedName)
-  const text = isName ? (REMARK_ON_NAME.exec(cell)?.[0] ?? '') : cell
-  if (ZERO.test(text)) return '0'
-  return isWrittenDate(text) ? '#' : toShape(text.replace(FORMER_IDENTIFIERS, '#'))
+/** Returns the shapes under which mappings of release 3.0 may list a cell. They leave out names and email addresses. */
+export function listFormerShapes(cell: string): readonly string[] {
+  const text = cell.replace(EMAIL_ADDRESSES, '#')
+  const parts = [text, ...(REMARK_ON_NAME.exec(text) ?? [])].filter((part) => part !== cell)
+  // A shape without a word would match unrelated cells.
+  return parts.map(getShape).filter((shape) => /\p{L}/u.test(shape))
 }

@@ -23,13 +23,22 @@ export function findHeaderZone(column: Column | undefined): string | undefined {
 }
 
 /** Finds a time zone in the rows above the header, as in "All times are in UTC". */
-export function findTitleZone({ grid, headerRow }: Sheet): string | undefined {
-  const titles = grid.rows.slice(0, Math.max(0, headerRow)).flat().map(formatCell)
-  for (const title of titles) {
-    // A title with a year or a time states when the file was created, not which time zone its rows are in.
-    if (/\d{4}|\d:\d\d:/.test(title)) continue
-    const zone = findZoneInText(title)?.zone
-    if (zone !== undefined) return zone
-  }
-  return undefined
+export function findTitleZone(sheet: Sheet): string | undefined {
+  // A title with a year or a time states when the file was created, not which time zone its rows are in.
+  const titles = listTitles(sheet).filter((title) => !/\d{4}|\d:\d\d:/.test(title))
+  return titles.map((title) => findZoneInText(title)?.zone).find((zone) => zone !== undefined)
+}
+
+/** Returns each zone that a sheet's titles or the name of its file mention, even if it may not be that of the rows. */
+export function listMentionedZones(sheet: Sheet): readonly string[] {
+  const inTitles = listTitles(sheet).flatMap((title) => findZoneInText(title) ?? [])
+  const zones = [
+    ...inTitles.map(({ zone, abbreviation }) => zone ?? abbreviation),
+    findZoneInFileName(sheet.fileName)?.zone,
+  ]
+  return zones.filter((zone) => zone !== undefined)
+}
+
+function listTitles({ grid, headerRow }: Sheet): readonly string[] {
+  return grid.rows.slice(0, Math.max(0, headerRow)).flat().map(formatCell)
 }

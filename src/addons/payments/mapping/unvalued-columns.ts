@@ -4,7 +4,7 @@ import { parseAnyDecimal } from '../cells/decimals.ts'
 import { HEADERS, compileTerms, isFeeHeader } from '../cells/vocabulary.ts'
 import { type Column, isNonZero, mostCellsMatch } from '../files/columns.ts'
 import { findKnownExport } from '../known-exports/known-exports.ts'
-import { getSavedLayout } from './added-columns.ts'
+import { getSavedLayout } from './moved-columns.ts'
 import type { PaymentSheet } from './apply-mapping.ts'
 
 const INCOME_HEADERS =

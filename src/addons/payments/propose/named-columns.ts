@@ -60,11 +60,8 @@ export function findNamedColumns(
 
       const read = column === undefined ? 'heading' : 'listed'
       const saved = typeColumns.find((type) => type.column === id && type.read === read)
-      const values = Object.fromEntries([
-        ...named.map(({ value }) => [value, null] as const),
-        ...(saved?.treatments ?? []),
-      ])
-      return { column: id, role: 'hint', read, values }
+      const values = { ...Object.fromEntries(named.map(({ value }) => [value, null])), ...saved?.values }
+      return { column: id, role: 'hint', read, values, isPreset: saved !== undefined }
     },
   )
 }
@@ -93,7 +90,7 @@ function findNamedValues(
     const texts = new Set(rows.map(readText))
     // `--types` can't refer to headings.
     const wholeValues = new Set(column === undefined ? [] : Array.from(texts, normalizeType))
-    const listableValues = new Set([...texts].flatMap((text) => listPossibleValues(text, column)))
+    const listableValues = new Set([...texts].flatMap(listPossibleValues))
     for (const name of applicable) {
       const value = name.startsWith(prefix) ? name.slice(prefix.length) : name
       const values = paymentValues.has(name) ? wholeValues : listableValues

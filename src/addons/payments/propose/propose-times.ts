@@ -16,7 +16,7 @@ export function proposeTimeFormat(draft: MappingDraft, mapping: Mapping, rows: r
   const { notes, cautions, answers } = draft
   const columns = resolveTimeColumns(draft, mapping)
   const timeColumn = columns.time
-  const dates = mapping.dates ?? inferDateOrder(timeColumn, draft)
+  const dates = answers.dates ?? inferDateOrder(timeColumn, draft)
   const hasTimes = hasTimesOfDay(columns, mapping)
   askAboutRule(draft, mapping, { timeColumn, hasTimes })
 
@@ -77,8 +77,11 @@ interface DateReading {
   readonly days: ReadonlyMap<DateOrder, string | undefined>
 }
 
-/** Returns the order of day and month if the dates reveal it. If the order matters but is unclear, it adds a question instead. */
-function inferDateOrder(column: Column, { questions, notes, nowMs }: MappingDraft): DateOrder | undefined {
+/**
+ * Returns the order of day and month if the dates reveal it. A saved order only breaks a tie. If the order matters but is unclear,
+ * it adds a question instead.
+ */
+function inferDateOrder(column: Column, { questions, notes, nowMs, preset }: MappingDraft): DateOrder | undefined {
   const readings = listDateReadings(column, new Date(nowMs).getUTCFullYear())
   const findCounterexample = (order: DateOrder): CellWithRow | undefined =>
     readings.find(({ days }) => days.get(order) === undefined)?.source
@@ -89,16 +92,24 @@ function inferDateOrder(column: Column, { questions, notes, nowMs }: MappingDraf
     const counterexamples = new Set(DATE_ORDERS.flatMap((order) => findCounterexample(order) ?? []))
     const examples = [...counterexamples].slice(0, 2).map(describeCell)
     const text = `"${column.name}" has dates in different orders, such as ${examples.join(' and ')}`
-    questions.push({ option: 'dates', text, answers: ['day-first', 'month-first'] })
+    questions.push({ option: 'dates', text, answers: ['day-first', 'month-first'], isAboutThisFile: true })
     return undefined
   }
 
   const ambiguous = readings.find(({ days }) =>
     possibleOrders.some((order) => days.get(order) !== days.get(firstOrder)),
   )
+  const savedOrder = possibleOrders.find((order) => order === preset?.dates)
+  if (savedOrder !== undefined) {
+    // A table can change its format along with its author's computer, but a known export doesn't.
+    const isCertain = ambiguous === undefined || preset?.export !== undefined
+    const otherOrders = possibleOrders.filter((order) => order !== savedOrder)
+    const savedSpanMs = measureSpanMs(readings, savedOrder)
+    if (isCertain || otherOrders.every((order) => measureSpanMs(readings, order) > savedSpanMs)) return savedOrder
+  }
   if (ambiguous !== undefined) {
     const text = `"${column.name}" doesn't show which number is the month, for example ${describeCell(ambiguous.source)}`
-    questions.push({ option: 'dates', text, answers: possibleOrders })
+    questions.push({ option: 'dates', text, answers: possibleOrders, isAboutThisFile: true })
     return undefined
   }
 
@@ -107,6 +118,12 @@ function inferDateOrder(column: Column, { questions, notes, nowMs }: MappingDraf
   // file may need another order. Any other order comes first only if the dates have ruled out day-first.
   const isUndecided = possibleOrders.length > 1 && firstOrder === 'day-first'
   return isUndecided ? undefined : firstOrder
+}
+
+/** Returns the time from the first date to the last. In the wrong order, the days of one month spread over a year. */
+function measureSpanMs(readings: readonly DateReading[], order: DateOrder): number {
+  const days = readings.map((reading) => reading.days.get(order) ?? '').toSorted()
+  return Date.parse(days.at(-1) ?? '') - Date.parse(days[0] ?? '')
 }
 
 /** Reads the dates that could be ambiguous, which are the text cells that don't start with a year. */

@@ -1,14 +1,16 @@
 // Describes unread text for the user.
 
-import { getOrInsert } from '../../../lib/memoize.ts'
+import { getOrInsert, memoize } from '../../../lib/memoize.ts'
 import { escapeUnprintable } from '../../../lib/text.ts'
 import { sumDecimals } from '../cells/money.ts'
 import { formatRowNumbers } from '../files/grid.ts'
+import type { PaymentSheet } from '../mapping/apply-mapping.ts'
 import type { Question, UnreadColumnValues, UnreadValue } from '../mapping/questions.ts'
+import { HEADINGS } from '../mapping/read-types.ts'
 import { formatRowKey } from '../mapping/row-overrides.ts'
 import { qualifyValue } from './type-draft.ts'
 import type { UnreadCell } from './unread-cells.ts'
-import { type UnreadColumn, hasNamableValues } from './unread-values.ts'
+import type { UnreadColumn } from './unread-values.ts'
 
 /** A column with more values is shown as a list of words. */
 const MAX_SHOWN_VALUES = 1_000
@@ -33,7 +35,9 @@ export function describeColumn(column: UnreadColumn): UnreadColumnValues {
   const { name, cellsByShape } = column
   if (cellsByShape.size > MAX_SHOWN_VALUES) return { name, option: 'row', ...selectWords(column) }
 
-  const option = hasNamableValues(column) ? 'treat' : 'row'
+  // `--treat` can't refer to any other text, so the user has to list its rows.
+  const option = column.column !== undefined || name === HEADINGS ? 'treat' : 'row'
+  const isInDecidedRow = ({ sheet, row = -1 }: UnreadCell): boolean => listDecidedRows(sheet).has(row)
   // Among equally rare values, the short ones are the most likely to be a status.
   const groups = [...cellsByShape].toSorted(
     ([shapeA, a], [shapeB, b]) => a.length - b.length || shapeA.length - shapeB.length,
@@ -43,11 +47,17 @@ export function describeColumn(column: UnreadColumn): UnreadColumnValues {
     const quoted = text === '' ? 'empty' : `"${text}"`
     const label = cells.some((cell) => cell.text !== text) ? `like ${quoted}` : quoted
     // A direction from `--row` takes precedence over `--treat`, so only `--row` can change it.
-    const canTreat = option === 'treat' && !cells.some(({ isInDecidedRow }) => isInDecidedRow)
+    const canTreat = option === 'treat' && !cells.some(isInDecidedRow)
     return describeValue(label, cells, canTreat ? qualifyValue(shape, { column: name }) : undefined)
   })
   return { name, option, values }
 }
+
+/** Returns the indexes of the rows to which the user has given a direction with `--row`. */
+const listDecidedRows = memoize(({ mapping }: PaymentSheet): ReadonlySet<number> => {
+  const decided = mapping.rows.filter(({ treat }) => treat === 'in' || treat === 'out' || treat === 'as signed')
+  return new Set(decided.map(({ row }) => row - 1))
+})
 
 /** Returns a column's words, starting with those that occur in the fewest values. */
 function selectWords({ cellsByShape }: UnreadColumn): Pick<UnreadColumnValues, 'values' | 'omitted'> {

@@ -12,6 +12,7 @@ interface ReadOptions extends Answers {
   readonly mapping?: string
   /** Whether unread text raises its question. By default it is accepted, for tests whose subject is something else. */
   readonly showsText?: boolean
+  readonly notesIgnoredText?: boolean
 }
 
 function toBytes(table: string): Uint8Array {
@@ -21,12 +22,12 @@ function toBytes(table: string): Uint8Array {
 /** Reads a table in which `@1` to `@9` stand for 14:05 UTC on that day of November 2026. */
 export function readTable(
   content: string | Uint8Array,
-  { name = 'a.csv', mapping, showsText = false, ...answers }: ReadOptions = {},
+  { name = 'a.csv', mapping, showsText = false, notesIgnoredText, ...answers }: ReadOptions = {},
 ): Promise<readonly PaymentFile[]> {
   const bytes = typeof content === 'string' ? toBytes(content) : content
   const mappingFile = mapping === undefined ? undefined : parseMappingFile('mapping.json', mapping)
   const read = showsText ? readPaymentFiles : readAcceptingText
-  return read([{ name, bytes }], { base: 'ETH', nowMs: NOW, answers, mappingFile })
+  return read([{ name, bytes }], { base: 'ETH', nowMs: NOW, answers, mappingFile, notesIgnoredText })
 }
 
 /** Returns each row's amount if it is a payment, and its kind otherwise. */

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { parseMappingFile } from '../../../../src/addons/payments/mapping/mapping-file.ts'
 import { QuestionError } from '../../../../src/addons/payments/mapping/questions.ts'
 import { listFileCautions } from '../../../../src/addons/payments/summary.ts'
 import * as tables from './payment-tables.ts'
@@ -46,9 +45,4 @@ export async function listShownText(...input: Input): Promise<readonly string[]>
 
 export async function listCautions(...input: Input): Promise<string> {
   return (await readTable(...input)).flatMap(listFileCautions).join('\n')
-}
-
-/** Returns the field `ignore` of a mapping file's first table. */
-export function readIgnore(mapping: string): Readonly<Record<string, string | readonly string[]>> {
-  return parseMappingFile('mapping.json', mapping).tables[0]?.ignore ?? {}
 }

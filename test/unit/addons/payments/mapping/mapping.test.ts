@@ -46,7 +46,6 @@ describe('content that casts doubt on a default', () => {
     'unfamiliar tickers': ['Time,What,Amount\n@1,ZRX,3.5\n@2,KNC,1', { asset: 'What' }, 'other-asset, other-asset'],
     'a ticker in the header': ['Time,Amount (ADA)\n@1,3.5', { unit: 'ADA' }, 'other-asset'],
     'a file name': [PLAIN, { sent: 'all' }, '-0.85, -0.3', 'withdrawals-2026.csv'],
-    'a misleading file name': [PLAIN, { sent: 'none' }, '0.85, 0.3', 'payouts.csv'],
     'a title': [`Withdrawal history\n${PLAIN}`, { sent: 'withdrawal' }, '-0.85, -0.3'],
     'a fee and an address': ['Time,Coin,Amount,Fee,Address\n@1,ETH,2,0.001,0xa', { sent: 'all' }, '-2'],
     'a column about withdrawals': ['Time,Amount,Withdrawal ID\n@1,0.5,a', { sent: 'all' }, '-0.5'],
@@ -163,11 +162,6 @@ describe('an offered answer', () => {
     const table = `${header}\n@2,UNI/USD,5,40,Instead of 0.3 ETH`
     const otherSide = (await readQuestions(table, { mapping }))[0]?.answers.at(-1)
     assert.equal(await readOutcomes(table, { mapping, otherSide }), '0.25, other-asset')
-  })
-
-  it('is saved even if it skips no remark', async () => {
-    const table = 'Time,ETH,Name\n@1,0.85,Total Energies'
-    assert.equal(await readOutcomes(table, { mapping: await saveMapping(table, { types: 'with total' }) }), '0.85')
   })
 })
 

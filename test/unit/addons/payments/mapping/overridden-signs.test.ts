@@ -9,7 +9,14 @@ describe('an answer that turns a negative amount into income', () => {
     for (const answer of [{ treat: ['canal:web=in'] }, { row: ['3=in'] }, { row: ['3=0.4'] }, { row: ['3=+0.4'] }]) {
       const options = { ...answer, showsText: false }
       assert.match(await listCautions(TABLE, options), /row 3 .*minus sign/)
-      assert.match(await listCautions(TABLE, { mapping: await saveMapping(TABLE, options) }), /row 3 .*minus sign/)
+      assert.match(
+        await listCautions(TABLE, {
+          mapping: await saveMapping(TABLE, options),
+          ...('treat' in answer && answer),
+          showsText: false,
+        }),
+        /row 3 .*minus sign/,
+      )
     }
   })
 
@@ -19,6 +26,6 @@ describe('an answer that turns a negative amount into income', () => {
     }
     const amounts = [{ column: 'ETH', direction: 'reversed' }]
     const mapping = JSON.stringify({ version: 1, tables: [{ time: 'Date', amounts }] })
-    assert.doesNotMatch(await listCautions(TABLE, { mapping }), /minus sign/)
+    assert.doesNotMatch(await listCautions(TABLE, { mapping, showsText: false }), /minus sign/)
   })
 })

@@ -59,7 +59,7 @@ function openPage(nodeChanges: Partial<PageNode> = {}) {
     showQuestions: (questions) => void (screen.questions = questions.map(({ option }) => option)),
     clearQuestions() {
       screen.questions = []
-      removeAnswers((option) => ['ignore', 'sent'].includes(option))
+      removeAnswers((option) => ['ignore', 'sent', 'decimal', 'dates'].includes(option))
     },
     uncheckUnreadText: () => removeAnswers((option) => option === 'ignore'),
     showReview: (review, canUndo) => void Object.assign(screen, { review, canUndo }),
@@ -300,5 +300,18 @@ describe('confirming on the payments page', () => {
       assert.match(page.getError(), message)
       assert.deepEqual([page.getAmounts(), requests.mock.callCount()], [['1'], 0])
     }
+  })
+})
+
+describe("an answer that a mapping can't give", () => {
+  it('lasts through a change in the review, but not into the next file', async () => {
+    const page = openPage()
+    const createAmbiguous = (): File => createFile('01/04/2025 10:05;1.500', 'Time (UTC);ETH')
+    await page.session.chooseFiles([createAmbiguous()])
+    await page.answer({ decimal: 'comma', dates: 'day-first' })
+    await page.treatFirstGroup('out')
+    assert.deepEqual(page.getAmounts(), ['-1500'])
+    await page.session.chooseFiles([createAmbiguous()])
+    assert.deepEqual(page.screen.questions, ['decimal', 'dates'])
   })
 })

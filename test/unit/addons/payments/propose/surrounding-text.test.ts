@@ -14,6 +14,7 @@ import {
   createRelationships,
   createSheetXml,
   createTextRow,
+  createWorkbookXml,
   packParts,
 } from '../../../../helpers/addons/payments/workbooks.ts'
 
@@ -46,17 +47,19 @@ describe('the text around the rows', () => {
     await assert.rejects(readPaymentFiles(inputs, { base: 'ETH', nowMs: Date.UTC(2027) }), { message: /"bounced"/ })
   })
 
-  it('is saved, unless it may be why the user has singled out a row', async () => {
+  it('includes any text in a dated row without an amount, even a status that the mapping knows', async () => {
+    for (const row of ['@3;0;annulé', '@3;;annulé', '@3;0 (annulé);', '@3 (annulé);0;']) {
+      const table = `Date;ETH;Status\n@1;1;paid\n@2;2;annulé\n${row}`
+      assert.match((await listShownText(table)).join(), /^footnotes ".*annulé/, row)
+    }
+    assert.equal(await readOutcomes('Date;Amount;Coin\n@1;1;ETH\n@2;0;ETH'), '1, no-amount')
+  })
+
+  it('is shown again next month', async () => {
     const ignore = 'titles-and-sheets,headings,footnotes'
-    for (const table of [
-      'Row 3 bounced\nDate;ETH\n@1;1\n@2;2',
-      'Date;ETH\n@1;1\n@2;2\nRow 3 bounced',
-      'Date;ETH\n@1;1\n@2;2\nRow 3 bounced\n@3;3',
-    ]) {
-      const nextMonth = table.replace('@2', '@4').replace('@1', '@5')
-      assert.match(await readOutcomes(nextMonth, { mapping: await saveMapping(table, { ignore }) }), /^1, 2/)
-      const mapping = await saveMapping(table, { ignore, row: ['3=skip'] })
-      assert.match((await listShownText(nextMonth, { mapping })).join(), /bounced/, table)
+    for (const table of ['It bounced\nDate;ETH\n@1;1', 'Date;ETH\n@1;1\nIt bounced', 'Date;ETH\nbounced\n@1;1']) {
+      const mapping = await saveMapping(table, { ignore })
+      assert.match((await listShownText(table.replace('@1', '@5'), { mapping })).join(), /bounced/, table)
     }
   })
 })
@@ -76,16 +79,6 @@ describe('a heading between the rows', () => {
   it('can be accepted, or decided row by row', async () => {
     assert.equal(await readOutcomes(TABLE, { ignore: 'headings' }), 'no-amount, 1, no-amount, 2, 3')
     assert.deepEqual(await listUnread(TABLE, { row: ['5=skip', '6=skip'] }), ['headings:ventes'])
-  })
-
-  it('keeps its treatment next month, when only a new heading is shown', async () => {
-    const mapping = await saveMapping(TABLE, { treat: ['headings:dépenses=out'], ignore: 'headings' })
-    const december = 'Date;ETH\nDépenses\n@4;4\nVentes\n@5;5'
-    assert.equal(await readOutcomes(december, { mapping }), 'no-amount, -4, no-amount, 5')
-    const extended = `${december}\nImpayés\n@6;6`
-    assert.deepEqual(await listUnread(extended, { mapping }), ['headings:impayes'])
-    const outcomes = await readOutcomes(extended, { mapping, treat: ['impayés=skip'] })
-    assert.equal(outcomes, 'no-amount, -4, no-amount, 5, no-amount, no-payment')
   })
 
   it('is not shown again after a question about its direction, unless it says more', async () => {
@@ -118,7 +111,12 @@ describe('what a workbook shows besides its cells', () => {
     return listShownText(workbook, { ignore })
   }
 
-  it('includes the name of the sheet', async () => {
+  it('includes the name of the sheet, unless that is the default one', async () => {
+    const parts = createParts(createSheetXml(createTextRow('Date', 'ETH') + createTextRow('2026-11-01T10:00Z', '1')))
+    assert.equal(
+      await readOutcomes(await packParts({ ...parts, 'xl/workbook.xml': createWorkbookXml(['Sheet1']) })),
+      '1',
+    )
     assert.deepEqual(await listText({ ignore: '' }), ['titles-and-sheets "Sales"'])
   })
 

@@ -9,7 +9,6 @@ import {
   listCautions,
   listUnread,
   readError,
-  readIgnore,
   readOutcomes,
   readTable,
   saveMapping,
@@ -107,10 +106,7 @@ describe('an unread column', () => {
     assert.equal(await readOutcomes('Date;ETH\n@1;1\n@2;half\n@3;3', { row: ['3=0.5'] }), '1, 0.5, 3')
   })
 
-  it('is compared across tables, and only between the rows that count', async () => {
-    const tables = [createTable('Sens', 'Entrée'), createTable('Sens', 'Sortie').replace('@1', '@2')]
-    const [first] = await readTables(tables)
-    assert.deepEqual(first?.mapping.ignore?.['Sens'], ['entree', 'sortie'])
+  it('is only shown for the rows that count', async () => {
     assert.equal(await readOutcomes(createTable('Status;Info', 'paid;', 'failed;b')), '1, no-payment')
   })
 
@@ -140,10 +136,9 @@ describe('an unread column', () => {
     ])
   })
 
-  it('includes a row with a direction from --row, whose text is not accepted for next month', async () => {
+  it('includes a row with a direction from --row', async () => {
     const row = ['3=out']
     assert.deepEqual(await listUnread(DIRECTIONS, { row }), ['3 | sens:entree'])
-    assert.deepEqual(readIgnore(await saveMapping(DIRECTIONS, { row, ignore: 'Sens' }))['Sens'], ['entree'])
   })
 
   it('is shown uncut, however long its cells and its list are', async () => {
@@ -211,11 +206,11 @@ describe('naming a value of an unread column', () => {
     [createTable('Client', 'Ada', 'Ben (no-show)'), { treat: ['client:(no-show)=skip'] }, '1, no-payment'],
   ]
   for (const [table, answers, outcomes] of cases) {
-    it(`makes it count with ${JSON.stringify(answers)}, also in a saved mapping`, async () => {
+    it(`makes it count with ${JSON.stringify(answers)}, also in a script with a saved mapping`, async () => {
       const options = { ...answers, showsText: false }
       assert.equal(await readOutcomes(table, options), outcomes)
       const mapping = await saveMapping(table, options)
-      assert.equal(await readOutcomes(table, { mapping, showsText: false }), outcomes)
+      assert.equal(await readOutcomes(table, { ...options, mapping }), outcomes)
     })
   }
 
@@ -251,172 +246,17 @@ describe('naming a value of an unread column', () => {
 })
 
 describe('--ignore', () => {
+  it('prints the text that it accepts as a note', async () => {
+    assert.match(await listCautions(DIRECTIONS, { ignore: 'Sens', notesIgnoredText: true }), /"Sortie" \(row 3/)
+    assert.doesNotMatch(await listCautions(DIRECTIONS, { ignore: 'Sens' }), /Sortie/)
+  })
+
   it('refuses a column that no table has, and reports one that is read anyway', async () => {
     await assert.rejects(readTable(DIRECTIONS, { ignore: 'Sense' }), { code: 'unusable-input' })
     assert.match(
       await listCautions(createTable('Status', 'paid', 'failed'), { ignore: 'Status' }),
       /--ignore changes nothing/,
     )
-  })
-})
-
-describe('a saved answer', () => {
-  it('covers the same kinds of values next month, but not a new one, even in the only row', async () => {
-    const mapping = await saveMapping(createTable('Info', 'Vente 1', 'Don', 'Vente 2', 'Don'), { ignore: 'Info' })
-    assert.equal(await readOutcomes(createTable('Info', 'Don', 'Vente 30'), { mapping }), '1, 2')
-    assert.deepEqual(await listUnread(createTable('Info', 'Impayé'), { mapping }), ['info:impaye'])
-  })
-
-  it("covers the same codes next month, even if they don't repeat, but not a new one", async () => {
-    const options = { amount: 'ETH', ignore: 'Info' }
-    const mapping = await saveMapping(createTable('Info', '3', '4', '3'), options)
-    assert.equal(await readOutcomes(createTable('Info', '3', '4'), { mapping }), '1, 2')
-    assert.deepEqual(await listUnread(createTable('Info', '3', '5'), { mapping }), ['info:5'])
-  })
-
-  it('has the accepted values, however rarely they repeat, and also a single one', async () => {
-    for (const statuses of [['validé', 'livré', 'expédié', 'validé'], ['validé']]) {
-      const mapping = await saveMapping(createTable('État', ...statuses), { ignore: 'État' })
-      assert.equal(await readOutcomes(createTable('État', 'validé'), { mapping }), '1')
-      assert.deepEqual(await listUnread(createTable('État', 'refusé'), { mapping }), ['etat:refuse'])
-    }
-  })
-
-  it('has at most 20 values of a column, and never "any"', async () => {
-    const words = Array.from({ length: 21 }, (_, index) => createWord(index))
-    const options = { unit: 'ETH', ignore: 'Info' }
-    const full = await saveMapping(createTable('Info', ...words.slice(1)), options)
-    assert.equal(readIgnore(full)['Info']?.length, 20)
-    assert.deepEqual(await saveMapping(createTable('Info', 'Extra'), { ...options, mapping: full }), full)
-
-    const mapping = await saveMapping(createTable('Info', ...words), options)
-    assert.equal(readIgnore(mapping)['Info'], undefined)
-    assert.equal((await listUnread(createTable('Info', ...words), { mapping }))?.length, 1)
-  })
-
-  it('has no names, which --ignore has to cover each month', async () => {
-    for (const [header = '', ...names] of [
-      ['Customer', 'Ada', 'Ada'],
-      ['Last name', 'Lovelace'],
-      ['Ospite', 'Sara Conti', 'Luca Greco'],
-      ['Ospite', 'Sara Conti', 'Sara Conti', 'Luca'],
-      ['Contact', 'ada@example.com'],
-    ]) {
-      const table = createTable(header, ...names)
-      const mapping = await saveMapping(table, { ignore: header })
-      assert.equal(readIgnore(mapping)[header], undefined, header)
-      assert.equal((await listUnread(table, { mapping }))?.length, 1)
-      assert.match(await readOutcomes(table, { mapping, ignore: header }), /^1/)
-    }
-  })
-
-  it('has no name that is a part of a remark or a footnote, but has capitalized headings', async () => {
-    const table = `${createTable('Info', 'Logo for Sara Conti', 'Flyer', 'Poster')}\nOther Sales\n@4;4;Flyer\nAsk Luca Greco`
-    const ignore = readIgnore(await saveMapping(table, { ignore: 'Info,headings,footnotes' }))
-    assert.deepEqual(ignore, { 'titles-and-sheets': [], Info: ['flyer', 'poster'], headings: ['other sales'] })
-  })
-
-  it("doesn't have a total's label from a column of names, which is shown like any other", async () => {
-    const table = `${createTable('Client', 'Roy', 'Roy')}\n;3;Total impayés`
-    const options = { ignore: 'Client' }
-    assert.match((await readError(table, options)).message, /Total impayés/)
-    assert.equal(readIgnore(await saveMapping(table, { ignore: 'Client,footnotes' }))['footnotes'], undefined)
-  })
-
-  it('covers another month, but not the word "out"', async () => {
-    const mapping = await saveMapping(createTable('Info', 'Rent November'), { ignore: 'Info' })
-    assert.equal(await readOutcomes(createTable('Info', 'Rent December'), { mapping }), '1')
-    assert.equal((await listUnread(createTable('Info', 'Rent out'), { mapping }))?.length, 1)
-  })
-
-  it('notices that the only row no longer has the number that all rows had', async () => {
-    const mapping = await saveMapping(createTable('Info', '1', '1'), { amount: 'ETH' })
-    assert.deepEqual(await listUnread(createTable('Info', '0'), { mapping }), ['info:0'])
-  })
-
-  it('may be "any" if the user writes that', async () => {
-    const mapping = (await saveMapping('Date;ETH;Client\n@1;1;')).replace(/"Client": \[[^\]]*\]/, '"Client": "any"')
-    assert.equal(await readOutcomes(createTable('Client', 'Ada'), { mapping }), '1')
-    assert.equal(await listCautions(createTable('Client', 'Ada'), { mapping, sent: 'none' }), '')
-  })
-
-  it('that names a value asks about a new one, and can be extended', async () => {
-    const mapping = await saveMapping(DIRECTIONS, { sent: 'sortie', ignore: 'Sens' })
-    const december = createTable('Sens', 'Sortie', 'Impayé')
-    assert.deepEqual(await listUnread(december, { mapping }), ['sens:impaye'])
-    assert.equal(await readOutcomes(december, { mapping, treat: ['impayé=skip'] }), '-1, no-payment')
-  })
-
-  it('is not part of a mapping that was saved while the question was open', async () => {
-    const error = await readTable(DIRECTIONS).catch((thrown: unknown) => thrown)
-    assert.ok(error instanceof QuestionError)
-    assert.equal((await listUnread(DIRECTIONS, { mapping: error.partialMapping ?? '' }))?.length, 1)
-  })
-
-  it('is not required of a mapping without the field, which keeps its total and gets a note', async () => {
-    const mapping = JSON.stringify({ version: 1, tables: [{ time: 'Date', amounts: [{ column: 'ETH' }] }] })
-    assert.equal(await readOutcomes(DIRECTIONS, { mapping }), '1, 2, 3')
-    assert.match(await listCautions(DIRECTIONS, { mapping }), /"Sens"/)
-  })
-})
-
-const createMapping = (ignore: object, ...types: readonly object[]) =>
-  JSON.stringify({ version: 1, tables: [{ time: 'Date', amounts: [{ column: 'ETH' }], types, ignore }] })
-
-const skipping = (column: string, value: string) => ({
-  column,
-  read: 'listed',
-  values: { [value]: 'skip', other: 'as signed' },
-})
-
-describe('a mapping of release 3.0.0', () => {
-  it('keeps its total, and shows the text that it exempted in a note', async () => {
-    for (const [table, ignore, shown] of [
-      [createTable('Client', 'Roy', 'Dupont ANNULATION'), {}, /ANNULATION/],
-      [createTable('Info', 'refusé', 'refusé'), {}, /refusé/],
-      [createTable('Info', 'Logo', 'refusé'), { Info: 'any' }, /refusé/],
-      [createTable('Info', '17', 'ada@example.com'), { Info: ['#'] }, /ada@/],
-      ['Date;ETH\n@1;1\n2026-11-02 10:15Z (annulé);2', {}, /annulé/],
-    ] as const) {
-      assert.equal(await readOutcomes(table, { mapping: createMapping(ignore) }), '1, 2')
-      assert.match(await listCautions(table, { mapping: createMapping(ignore) }), shown)
-    }
-  })
-
-  it('raises no question about a row that it gives a direction', async () => {
-    const table = { time: 'Date', amounts: [{ column: 'ETH' }], rows: [{ row: 3, treat: 'out' }], ignore: {} }
-    const mapping = JSON.stringify({ version: 1, tables: [table] })
-    assert.equal(await readOutcomes(DIRECTIONS, { mapping }), '1, -2, 3')
-  })
-
-  it('still raises the questions that it raised then', async () => {
-    for (const [table, ignore] of [
-      [createTable('Info', 'Logo', 'refusé'), {}],
-      [createTable('Info', 'refusé'), { Info: ['logo'] }],
-      [createTable('Client', 'Ada', 'Ben (no-show)'), {}],
-      ['Date;ETH\n@1;1\nDépenses\n@2;2', {}],
-      ['Date;ETH\n@1;1 ETH\n@2;2 ETH (impayé)', {}],
-    ] as const) {
-      assert.equal((await listUnread(table, { mapping: createMapping(ignore) }))?.length, 1, table)
-    }
-  })
-
-  it('raises the question if it has "any" for a column of statuses', async () => {
-    const mapping = createMapping({ État: 'any' }, skipping('État', 'refuse'))
-    assert.deepEqual(await listUnread(createTable('État', 'refusé', 'impayé'), { mapping }), ['etat:impaye'])
-  })
-
-  it('still finds the values that it lists', async () => {
-    const mapping = createMapping({ Info: ['logo'] }, skipping('Info', 'repris par #'))
-    const table = createTable('Info', 'Logo', 'Repris par ada@example.com')
-    assert.equal(await readOutcomes(table, { mapping }), '1, no-payment')
-  })
-
-  it('loses its "any" when it is saved again', async () => {
-    const table = createTable('Info', 'Logo', 'Flyer')
-    const mapping = await saveMapping(table, { mapping: createMapping({ Info: 'any' }) })
-    assert.equal(readIgnore(mapping)['Info'], undefined)
-    assert.equal((await listUnread(table, { mapping }))?.length, 1)
   })
 })
 

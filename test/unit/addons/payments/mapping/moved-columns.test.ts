@@ -9,7 +9,7 @@ import {
 } from '../../../../helpers/addons/payments/unread-text.ts'
 
 const NOVEMBER = 'Date;ETH;Sens\n@1;1;Entrée\n@2;2;Sortie\n@3;3;Entrée'
-const ANSWERS = { sent: 'sortie', ignore: 'Sens', row: ['4=skip'] }
+const ANSWERS = { types: 'entrée,sortie', sent: 'sortie', row: ['4=skip'] }
 
 function createEntry(header: readonly string[], direction?: string): object {
   return { header, time: header[0], amounts: [{ column: header[1], direction }] }
@@ -22,14 +22,14 @@ describe('a column that a saved mapping has not seen', () => {
     assert.deepEqual(await listShownText(december, { mapping }), ['Lieu "Nice"'])
     assert.equal(await readOutcomes(december, { mapping, ignore: 'Lieu' }), '1, -2, no-payment')
     const extended = await saveMapping(december, { mapping, ignore: 'Lieu' })
-    assert.equal(await readOutcomes(december, { mapping: extended }), '1, -2, no-payment')
+    assert.equal(await readOutcomes(december, { mapping: extended, ignore: 'Lieu' }), '1, -2, no-payment')
   })
 
   it('raises the question even with only numbers, until it is answered, but not while it is empty', async () => {
     const mapping = await saveMapping(NOVEMBER, ANSWERS)
     const december = 'Date;ETH;Rendu;Sens\n@4;4;0.5;Entrée'
-    const { partialMapping = '' } = await readError(december, { mapping })
-    assert.deepEqual(await listShownText(december, { mapping: partialMapping }), ['Rendu "0.5"'])
+    assert.equal((await readError(december, { mapping })).partialMapping, undefined)
+    assert.deepEqual(await listShownText(december, { mapping }), ['Rendu "0.5"'])
     assert.equal(await readOutcomes(december.replace('0.5', ''), { mapping }), '4')
   })
 
@@ -88,8 +88,32 @@ describe('a column that a saved mapping has not seen', () => {
     const withNote = (note: string) => `${header},Info\n${row},${note}`
     const saved = await saveMapping(`${header}\n${row}`)
     const mapping = await saveMapping(withNote('Logo'), { mapping: saved, ignore: 'Info' })
-    assert.equal(await readOutcomes(withNote('Logo'), { mapping }), '1')
     assert.deepEqual(await listShownText(withNote('repris'), { mapping }), ['Info "repris"'])
     assert.equal(await readOutcomes(`${header}\n${row}`, { mapping }), '1')
+  })
+})
+
+describe('columns that have swapped places', () => {
+  it('keep their types and the decisions about single rows', async () => {
+    const mapping = await saveMapping(NOVEMBER, ANSWERS)
+    const december = 'Sens;Date;ETH\nEntrée;@1;1\nSortie;@2;2\nEntrée;@3;3'
+    assert.equal(await readOutcomes(december, { mapping }), '1, -2, no-payment')
+  })
+
+  it('take a repeated header with them', async () => {
+    const amounts = [
+      { column: 'Buy', asset: 'column C' },
+      { column: 'Sell', asset: 'column E', direction: 'out' },
+    ]
+    const table = { header: ['Date', 'Buy', 'Coin', 'Sell', 'Coin'], time: 'Date', amounts }
+    const mapping = JSON.stringify({ version: 1, tables: [table] })
+    assert.equal(await readOutcomes('Date;Sell;Coin;Buy;Coin\n@1;2;ETH;5;LINK', { mapping, showsText: false }), '-2')
+    await assert.rejects(readTable('Date;Coin;Sell;Coin;Buy\n@1;ETH;2;LINK;5', { mapping }), { code: 'unusable-input' })
+  })
+
+  it('leave a table to the mapping with its order', async () => {
+    const tables = [createEntry(['Date', 'ETH', 'Nr', 'Id']), createEntry(['Date', 'ETH', 'Id', 'Nr'], 'out')]
+    const mapping = JSON.stringify({ version: 1, tables })
+    assert.equal(await readOutcomes('Date;ETH;Id;Nr\n@1;1;5;6', { mapping }), '-1')
   })
 })
