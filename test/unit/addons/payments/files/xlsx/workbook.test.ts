@@ -277,6 +277,12 @@ describe('the cells of a workbook', () => {
     assert.deepEqual(await readRows(createParts(createSheetXml(first + second))), [[2], ['=']])
   })
 
+  it('include a formula without a result whose cell has a type, unless its result is empty', async () => {
+    const cells = ['<c t="str"><f>T(A9)</f></c>', '<c t="b"><f>N(A9)</f></c>', '<c t="str"><f>T(A9)</f><v></v></c>']
+    const [row = []] = (await readRows(createParts(createSheetXml(`<row>${cells.join('')}</row>`)))) ?? []
+    assert.deepEqual(row.map(formatCell).filter(Boolean), ['=T(A9)', '=N(A9)'])
+  })
+
   it('are recognized as hidden in a row without an address', async () => {
     const rows = createTextRow('a') + createTextRow('b').replace('<row>', '<row hidden="1">')
     const [grid] = (await open(await packParts(createParts(createSheetXml(rows))))).grids
