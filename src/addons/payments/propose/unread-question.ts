@@ -37,7 +37,6 @@ export function describeColumn(column: UnreadColumn): UnreadColumnValues {
 
   // `--treat` can't refer to any other text, so the user has to list its rows.
   const option = column.column !== undefined || name === HEADINGS ? 'treat' : 'row'
-  const isInDecidedRow = ({ sheet, row = -1 }: UnreadCell): boolean => listDecidedRows(sheet).has(row)
   // Among equally rare values, the short ones are the most likely to be a status.
   const groups = [...cellsByShape].toSorted(
     ([shapeA, a], [shapeB, b]) => a.length - b.length || shapeA.length - shapeB.length,
@@ -51,6 +50,10 @@ export function describeColumn(column: UnreadColumn): UnreadColumnValues {
     return describeValue(label, cells, canTreat ? qualifyValue(shape, { column: name }) : undefined)
   })
   return { name, option, values }
+}
+
+function isInDecidedRow({ sheet, row = -1 }: UnreadCell): boolean {
+  return listDecidedRows(sheet).has(row)
 }
 
 /** Returns the indexes of the rows to which the user has given a direction with `--row`. */

@@ -58,8 +58,8 @@ function openPage(nodeChanges: Partial<PageNode> = {}) {
     showMappingName: (name) => void (screen.mappingName = name),
     showQuestions: (questions) => void (screen.questions = questions.map(({ option }) => option)),
     clearQuestions() {
+      removeAnswers((option) => ['ignore', 'sent', ...screen.questions].includes(option))
       screen.questions = []
-      removeAnswers((option) => ['ignore', 'sent', 'decimal', 'dates'].includes(option))
     },
     uncheckUnreadText: () => removeAnswers((option) => option === 'ignore'),
     showReview: (review, canUndo) => void Object.assign(screen, { review, canUndo }),
@@ -306,12 +306,12 @@ describe('confirming on the payments page', () => {
 describe("an answer that a mapping can't give", () => {
   it('lasts through a change in the review, but not into the next file', async () => {
     const page = openPage()
-    const createAmbiguous = (): File => createFile('01/04/2025 10:05;1.500', 'Time (UTC);ETH')
-    await page.session.chooseFiles([createAmbiguous()])
+    const file = createFile('01/04/2025 10:05;1.500', 'Time (UTC);ETH')
+    await page.session.chooseFiles([file])
     await page.answer({ decimal: 'comma', dates: 'day-first' })
     await page.treatFirstGroup('out')
     assert.deepEqual(page.getAmounts(), ['-1500'])
-    await page.session.chooseFiles([createAmbiguous()])
+    await page.session.chooseFiles([file])
     assert.deepEqual(page.screen.questions, ['decimal', 'dates'])
   })
 })
