@@ -9,9 +9,9 @@ import { text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { connectDatabase } from '../../db/connection/connection.ts'
 import { URL_SETTING, describeDatabase, inlinePgVariables } from '../../db/connection/database-target.ts'
-import { type DumpOptions, readDump } from '../../db/merge/read-dump.ts'
-import { type RowBatch, MergeError, RAW_BYTES } from '../../db/merge/row-batch.ts'
-import { writeDump } from '../../db/merge/write-dump.ts'
+import { type DumpOptions, readDump } from '../../db/dump/read-dump.ts'
+import { type RowBatch, DumpError, RAW_BYTES } from '../../db/dump/row-batch.ts'
+import { writeDump } from '../../db/dump/write-dump.ts'
 import { ConnectionStringError } from '../../lib/connection-string.ts'
 import { getErrorMessage, isBug } from '../../lib/errors.ts'
 import type { Logger } from '../../lib/logger.ts'
@@ -67,7 +67,7 @@ function parseSourceUrl(source: string): string {
     return inlinePgVariables(source.trim())
   } catch (cause) {
     if (!(cause instanceof ConnectionStringError)) throw cause
-    throw new MergeError(
+    throw new DumpError(
       'unreadable',
       `the source is neither a file nor a valid Postgres URL: expected ${cause.message}`,
     )
@@ -94,7 +94,7 @@ async function* dumpDatabase(logger: Logger, url: string): AsyncGenerator<Buffer
     if (isBug(cause)) throw cause
     // The usual advice for a failed connection refers to the database that the command writes to.
     const reason = getErrorMessage(cause).replaceAll(URL_SETTING, "the source's URL")
-    throw new MergeError('unreadable', `cannot read the source ${describeDatabase(url)}: ${reason}`, { cause })
+    throw new DumpError('unreadable', `cannot read the source ${describeDatabase(url)}: ${reason}`, { cause })
   }
 }
 
@@ -107,11 +107,9 @@ async function* convertDump(
   using _cleanup = { [Symbol.dispose]: () => void converter.kill() }
   await once(converter, 'spawn').catch((cause: unknown) => {
     const advice = 'install it, or run pg_restore --file=- elsewhere and pipe its output to gossip-price merge -'
-    throw new MergeError(
-      'unreadable',
-      `a dump in this format needs pg_restore (${getErrorMessage(cause)}): ${advice}`,
-      { cause },
-    )
+    throw new DumpError('unreadable', `a dump in this format needs pg_restore (${getErrorMessage(cause)}): ${advice}`, {
+      cause,
+    })
   })
 
   // pg_restore may exit before it has read everything. Its exit code then says whether it has failed.
@@ -124,5 +122,5 @@ async function* convertDump(
   if (inputError instanceof BackupError) throw inputError
   if (exitCode === 0) return
   const advice = 'use another copy, or a pg_restore that is at least as new as the pg_dump that made it'
-  throw new MergeError('unreadable', `pg_restore cannot read the dump (${errors.trim()}): ${advice}`)
+  throw new DumpError('unreadable', `pg_restore cannot read the dump (${errors.trim()}): ${advice}`)
 }

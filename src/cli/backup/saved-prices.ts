@@ -2,8 +2,8 @@
 // file's size first. If the database fails in the middle, the tar is still valid, but has no last piece.
 
 import { posix } from 'node:path'
-import { type DumpOptions, readDump } from '../../db/merge/read-dump.ts'
-import type { RowBatch } from '../../db/merge/row-batch.ts'
+import { type DumpOptions, readDump } from '../../db/dump/read-dump.ts'
+import type { RowBatch } from '../../db/dump/row-batch.ts'
 import { DATA_FILES } from '../../lib/data-files.ts'
 import { PeekableStream } from '../../lib/peekable-stream.ts'
 import { BackupError, USE_ANOTHER_BACKUP } from './backup-error.ts'
@@ -53,7 +53,7 @@ function getPieceNumber(path: string): number | undefined {
  * Yields the rows in a backup. It reads all items, so that the backup's checksums are verified before the last batch.
  *
  * @param readEmbedded - is called after the last item, if the backup has no rows of an external database
- * @throws {BackupError} or a `MergeError`
+ * @throws {BackupError} or a `DumpError`
  */
 export async function* readBackupRows(
   items: AsyncIterable<TarItem>,

@@ -4,7 +4,7 @@
 import { chown, mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { syncToDisk } from '../../lib/files.ts'
-import { HISTORY_TABLES } from '../merge/row-batch.ts'
+import { HISTORY_TABLES } from '../dump/row-batch.ts'
 import type { Binaries } from './binaries.ts'
 import type { ServerPaths } from './data-directory.ts'
 import { findServerUser, runProgram, toStartError } from './server-user.ts'

@@ -8,10 +8,10 @@ import {
   type RowBatch,
   type RowLayout,
   type SourceRow,
-  MergeError,
+  DumpError,
   splitLines,
   toBatches,
-} from '../merge/row-batch.ts'
+} from '../dump/row-batch.ts'
 import { findBinaries } from './binaries.ts'
 import { restoreEmptyDirectories } from './copied-data.ts'
 import { type ServerPaths, getServerPaths, repairDataPermissions } from './data-directory.ts'
@@ -37,14 +37,14 @@ max_prepared_transactions = 100
  * Yields the rows of the copy, which is unusable afterwards.
  *
  * @param directory - the copy of a node's folder `postgres`
- * @throws {MergeError} or an `EmbeddedPostgresError`
+ * @throws {DumpError} or an `EmbeddedPostgresError`
  */
 export async function* readPostgresCopy(directory: string): AsyncGenerator<RowBatch> {
   const paths = getServerPaths(directory)
   await exportCopy(paths)
   await rm(paths.data, { recursive: true })
   if (!existsSync(join(paths.rows, 'prices'))) {
-    throw new MergeError('no-prices', 'its embedded Postgres has no table public.prices: use another backup')
+    throw new DumpError('no-prices', 'its embedded Postgres has no table public.prices: use another backup')
   }
   yield* toBatches(readExportedRows(paths))
 }
@@ -56,7 +56,7 @@ async function exportCopy(paths: ServerPaths): Promise<void> {
   const ourVersion = await readMajorVersion(binaries.postgres)
   if (version !== ourVersion) {
     const problem = `its data is from Postgres ${version}, but this release includes Postgres ${ourVersion}`
-    throw new MergeError('unreadable', `${problem}: merge the output of sql/dump-backup.sh instead`)
+    throw new DumpError('unreadable', `${problem}: merge the output of sql/dump-backup.sh instead`)
   }
 
   for (const name of REMOVED_FILES) await rm(join(paths.data, name), { force: true })

@@ -2,6 +2,7 @@
 
 import type { Client } from 'pg'
 import { getSecp256k1 } from '../../core/keys/load-secp256k1.ts'
+import { CodedError } from '../../lib/errors.ts'
 import { type Err, type Result, isErr } from '../../lib/result.ts'
 import { buildPinnedChain } from '../../protocol/members/pinned-chain.ts'
 import {
@@ -16,7 +17,6 @@ import type { Round } from '../../protocol/statement.ts'
 import { type TrustSettings, type TrustedSigners, createTrust, trustVersions } from '../../protocol/trust/trust.ts'
 import { type VersionRow, decodeMemberNames } from '../write/stored-version.ts'
 import type { MergeTrust } from './merge-trust.ts'
-import { MergeError } from './row-batch.ts'
 import { type StagedRows, staged } from './staged-rows.ts'
 
 const READ_VERSIONS = `
@@ -27,6 +27,11 @@ ORDER BY number, "isStaged"`
 
 const FIND_NETWORK = `
 SELECT FROM (SELECT network FROM ${staged('networks')} UNION SELECT network FROM public.networks) AS networks WHERE network = $1`
+
+/** The trusted network or version is neither in the database nor in the source, or later versions contradict each other. */
+class MergeError extends CodedError<'unknown-signers'> {
+  override readonly name = 'MergeError'
+}
 
 interface StoredVersion {
   readonly place: string

@@ -1,5 +1,5 @@
 import { getOrInsert } from '../../lib/memoize.ts'
-import type { HistoryTable } from './row-batch.ts'
+import type { HistoryTable } from '../dump/row-batch.ts'
 
 /** A row of the source that a merge doesn't add. */
 export interface LeftOutRow {

@@ -1,17 +1,8 @@
-// The tools for a long transaction that copies rows. Every setting is local, because a pooler hands the session to others afterwards.
+// The tools for a long transaction that copies rows.
 
 import { type Client, DatabaseError, type QueryResultRow } from 'pg'
 import { getErrorCode } from '../../lib/errors.ts'
 import { SQL_STATE, isConstraintViolation } from '../connection/sql-state.ts'
-
-/** `transaction_timeout` only exists since Postgres 17. */
-export const PREPARE_FOR_COPYING = `
-SELECT set_config(name, '0', true) FROM pg_settings
-WHERE name IN ('statement_timeout', 'transaction_timeout', 'idle_in_transaction_session_timeout');
-SET LOCAL jit = off;
-SET LOCAL DateStyle = ISO;
-SET LOCAL IntervalStyle = postgres;
-SET LOCAL extra_float_digits = 3`
 
 /** A node that waits for one of our rows gives up after its statement timeout. Each attempt takes a second by default. */
 const MAX_DEADLOCK_ATTEMPTS = 60

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { Readable } from 'node:stream'
 import { describe, it } from 'node:test'
-import { DUMP_END, DUMP_START, readDump } from '../../../../src/db/merge/read-dump.ts'
+import { DUMP_END, DUMP_START, readDump } from '../../../../src/db/dump/read-dump.ts'
 
 const copyRow = (row: string): string => `COPY public.prices (id) FROM stdin;\n${row}\n\\.\n`
 const toDump = (body: string): string => `${DUMP_START}\n${body}\n${DUMP_END}\n`

@@ -3,8 +3,16 @@
 import type { Client } from 'pg'
 import { to as copyTo } from 'pg-copy-streams'
 import { DUMP_END, DUMP_START } from './read-dump.ts'
-import { HISTORY_TABLES, type HistoryTable, MergeError, SIGNED_TABLES } from './row-batch.ts'
-import { PREPARE_FOR_COPYING } from './transaction.ts'
+import { HISTORY_TABLES, type HistoryTable, DumpError, SIGNED_TABLES } from './row-batch.ts'
+
+/** Every setting is local, because a pooler hands the session to others afterwards. `transaction_timeout` needs Postgres 17. */
+export const PREPARE_FOR_COPYING = `
+SELECT set_config(name, '0', true) FROM pg_settings
+WHERE name IN ('statement_timeout', 'transaction_timeout', 'idle_in_transaction_session_timeout');
+SET LOCAL jit = off;
+SET LOCAL DateStyle = ISO;
+SET LOCAL IntervalStyle = postgres;
+SET LOCAL extra_float_digits = 3`
 
 /** The database of an old release doesn't have the newer tables. */
 const FIND_TABLES = `SELECT name FROM unnest($1::text[]) AS name WHERE to_regclass('public.' || name) IS NOT NULL`
@@ -50,12 +58,12 @@ export async function listOtherTables(client: Client): Promise<readonly string[]
 /**
  * Yields all rows of one snapshot, including the columns that the user has added. If it fails, the dump has no last line.
  *
- * @throws {MergeError} with the code `no-prices`, or an error of the database
+ * @throws {DumpError} with the code `no-prices`, or an error of the database
  */
 export async function* writeDump(client: Client): AsyncGenerator<Buffer> {
   const tables = await findHistoryTables(client)
   if (!tables.includes('prices')) {
-    throw new MergeError('no-prices', 'it has no table public.prices: check that it is the right database')
+    throw new DumpError('no-prices', 'it has no table public.prices: check that it is the right database')
   }
 
   // The locks come before the snapshot, in which a table that ALTER TABLE has rewritten since would look empty.

@@ -41,7 +41,7 @@ export interface RowBatch {
   readonly lines: readonly SourceRow['line'][]
 }
 
-export type MergeErrorCode =
+export type DumpErrorCode =
   | 'cut-off'
   /** The source has no table `prices`. */
   | 'no-prices'
@@ -49,12 +49,10 @@ export type MergeErrorCode =
   | 'several-databases'
   /** The source can't be opened or converted. */
   | 'unreadable'
-  /** The trusted network or version is neither in the database nor in the source, or later versions contradict each other. */
-  | 'unknown-signers'
 
-/** Thrown if a source can't be merged at all. */
-export class MergeError extends CodedError<MergeErrorCode> {
-  override readonly name = 'MergeError'
+/** Thrown if a source can't be read at all. */
+export class DumpError extends CodedError<DumpErrorCode> {
+  override readonly name = 'DumpError'
 }
 
 const BATCH_BYTES = 1_000_000

@@ -8,7 +8,7 @@ import {
   type RowBatch,
   type RowLayout,
   type SourceRow,
-  MergeError,
+  DumpError,
   RAW_BYTES,
   splitLines,
   toBatches,
@@ -38,7 +38,7 @@ export interface DumpOptions {
   readonly warn: (message: string) => void
 }
 
-/** @throws {MergeError} possibly after the last batch, so the caller must commit nothing before the end */
+/** @throws {DumpError} possibly after the last batch, so the caller must commit nothing before the end */
 export function readDump(chunks: AsyncIterable<Buffer>, options: DumpOptions): AsyncGenerator<RowBatch> {
   return toBatches(readRows(chunks, new DumpParser(options)))
 }
@@ -109,16 +109,16 @@ class DumpParser {
     const { database } = this.#options
     const isComplete = !this.#isInDump && !this.#isInCluster && this.#command === undefined && this.#openQuote === ''
     if (!this.#hasDump && this.#source === undefined) {
-      throw new MergeError(
+      throw new DumpError(
         'unreadable',
         'the source is empty, or is neither a backup nor a dump in a format that we can read',
       )
     }
     if (!isComplete)
-      throw new MergeError('cut-off', 'the dump is cut off or corrupt: use another copy or an earlier one')
+      throw new DumpError('cut-off', 'the dump is cut off or corrupt: use another copy or an earlier one')
     if (this.#hasPrices) return
     const subject = database === undefined ? 'the dump has no' : `the dump has no database ${database} with`
-    throw new MergeError('no-prices', `${subject} data for the table public.prices: check that it is the right one`)
+    throw new DumpError('no-prices', `${subject} data for the table public.prices: check that it is the right one`)
   }
 
   #mayBeNeeded(line: string): boolean {
@@ -229,9 +229,9 @@ class DumpParser {
   }
 }
 
-function createAmbiguityError(names: readonly (string | undefined)[]): MergeError {
+function createAmbiguityError(names: readonly (string | undefined)[]): DumpError {
   const message = names.every((name) => name !== undefined)
     ? `several databases in the dump have our tables, including ${formatList(names)}: select one with --source-database`
     : 'the source has several dumps with our tables: merge each from its own file'
-  return new MergeError('several-databases', message)
+  return new DumpError('several-databases', message)
 }
