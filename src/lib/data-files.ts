@@ -46,6 +46,7 @@ export const DATA_FILES = {
   sqliteIndex: { name: 'node.sqlite-shm', ...SIGNING_HISTORY, marksNode: false },
   externalDatabase: { name: 'external-database', backup: 'saved', part: 'state', marksNode: false, isEssential: false },
   storedDays: { name: 'stored-days', backup: 'saved', part: 'state', marksNode: false, isEssential: false },
+  pastVariables: { name: 'past-variables', backup: 'saved', part: 'state', marksNode: false, isEssential: false },
   postgres: { name: 'postgres', backup: 'saved', part: 'database', marksNode: true, isEssential: true },
 
   signers: { name: 'signers.txt', ...INDEPENDENT },

@@ -18,4 +18,4 @@ export const WHERE_TO_EDIT = 'With npm start, Compose or Helm, see "Where to edi
 export const MERGE_A_BACKUP = 'run gossip-price merge with a backup (see "Merge a backup" in docs/database-backups.md)'
 
 /** The advice for tables that `gossip-price backup` doesn't save. */
-export const USE_PG_DUMP = 'see "Back up the database" in docs/database-backups.md'
+export const USE_PG_DUMP = 'see "Dump the database" in docs/database-backups.md'

@@ -91,7 +91,7 @@ export async function requireKeyNotRetired(
 }
 
 /** Returns undefined if the key is missing or unreadable. */
-async function findKeyAddress(directory: string, logger: Logger): Promise<Address | undefined> {
+export async function findKeyAddress(directory: string, logger: Logger): Promise<Address | undefined> {
   const files = getKeyFiles(directory)
   try {
     // The stated address needs no password, and a node refuses a keystore in which it is wrong.

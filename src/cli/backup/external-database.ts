@@ -6,17 +6,17 @@ import { connectDatabase } from '../../db/connection/connection.ts'
 import { describeDatabase, inlinePgVariables, isSameDatabase } from '../../db/connection/database-target.ts'
 import { isMarkedAsEmbedded } from '../../db/embedded/embedded-url.ts'
 import { listOtherTables, writeDump } from '../../db/dump/write-dump.ts'
-import { createControlClient } from '../../agreements/members/control-socket.ts'
+import type { NodeConnection } from '../../agreements/members/control-socket.ts'
 import { getDataPath } from '../../lib/data-files.ts'
 import { getErrorMessage, isBug } from '../../lib/errors.ts'
 import { ignoreMissingFile } from '../../lib/files.ts'
+import type { Logger } from '../../lib/logger.ts'
 import { USE_PG_DUMP } from '../../lib/manual-links.ts'
 import { type Result, isErr } from '../../lib/result.ts'
 import { formatList } from '../../lib/text.ts'
 import { getConfiguredDatabaseUrl } from '../connect/database.ts'
 import { CommandError } from '../errors.ts'
 import type { DatabaseFlags } from '../options/flags.ts'
-import type { BackupSource } from './read-files.ts'
 import { splitIntoPieces } from './saved-prices.ts'
 import type { TarItem } from './tar-stream.ts'
 
@@ -27,8 +27,14 @@ const PASS_URL =
 /**
  * Returns the URL of the node's external database, or undefined if it has none. An error explains why the URL is unknown.
  * The result includes the PG* variables, because the backup of an embedded Postgres clears them.
+ *
+ * @param node - undefined if the node is stopped
  */
-export async function findExternalDatabase(dataDir: string, flags: DatabaseFlags): Promise<Result<string> | undefined> {
+export async function findExternalDatabase(
+  dataDir: string,
+  node: NodeConnection | undefined,
+  flags: DatabaseFlags,
+): Promise<Result<string> | undefined> {
   if (flags.database !== undefined) {
     const url = getConfiguredDatabaseUrl(flags)
     if (url === undefined) throw new CommandError('no backup was written, because --database is empty: specify its URL')
@@ -37,10 +43,6 @@ export async function findExternalDatabase(dataDir: string, flags: DatabaseFlags
 
   const recordFile = getDataPath(dataDir, 'externalDatabase')
   const recorded = (await readFile(recordFile, 'utf8').catch(ignoreMissingFile))?.trim()
-  // Cron doesn't see the node's variables, but a running node tells its own user the URL. An error means that it is stopped.
-  const node = await createControlClient(dataDir)
-    .connection()
-    .catch(() => undefined)
   const nodeUrl =
     node?.databaseUrl !== undefined && !isMarkedAsEmbedded(node.databaseUrl) ? node.databaseUrl : undefined
   if (recorded === undefined) return nodeUrl
@@ -74,16 +76,17 @@ function readStoppedNodeUrl(): string | undefined {
 export class ExternalPrices {
   /** Sentences that say why the rows are missing or incomplete. It is final once {@link read} has ended. */
   failure: string | undefined
-  readonly #source: BackupSource
+  /** Set if the rows were saved, but the database also has tables that aren't ours. */
+  otherTablesNote: string | undefined
+  readonly #logger: Logger
   readonly #url: Result<string>
 
-  constructor(source: BackupSource, url: Result<string>) {
-    this.#source = source
+  constructor(logger: Logger, url: Result<string>) {
+    this.#logger = logger
     this.#url = url
   }
 
   async *read(): AsyncGenerator<TarItem> {
-    const { logger, warn } = this.#source
     const url = this.#url
     if (isErr(url)) {
       this.failure = url.error
@@ -91,14 +94,12 @@ export class ExternalPrices {
     }
 
     try {
-      await using client = await connectDatabase({ logger }, url)
+      await using client = await connectDatabase({ logger: this.#logger }, url)
       const otherTables = await listOtherTables(client)
       yield* splitIntoPieces(writeDump(client))
       if (otherTables.length === 0) return
       const names = formatList(otherTables, MAX_LISTED_TABLES)
-      warn(
-        `the backup doesn't include the other tables of ${describeDatabase(url)}: ${names}. To save them, ${USE_PG_DUMP}`,
-      )
+      this.otherTablesNote = `the backup doesn't include the other tables of ${describeDatabase(url)}: ${names}. To save them, ${USE_PG_DUMP}`
     } catch (error) {
       if (isBug(error)) throw error
       this.failure = `Cannot read ${describeDatabase(url)}: ${getErrorMessage(error)}`

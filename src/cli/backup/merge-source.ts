@@ -7,7 +7,9 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
+import { DatabaseError } from 'pg'
 import { connectDatabase } from '../../db/connection/connection.ts'
+import { toUnavailableError } from '../../db/connection/database-errors.ts'
 import { URL_SETTING, describeDatabase, inlinePgVariables } from '../../db/connection/database-target.ts'
 import { type DumpOptions, readDump } from '../../db/dump/read-dump.ts'
 import { type RowBatch, DumpError, RAW_BYTES } from '../../db/dump/row-batch.ts'
@@ -28,6 +30,15 @@ const CONNECTION_STRING = /^\s*(?:[\w+]+:\/\/|\w+\s*=|[^/]*:.*@)/
 const CUSTOM_FORMAT = 'PGDMP'
 /** The first file in pg_dump's formats `directory` and `tar`. */
 const TABLE_OF_CONTENTS = 'toc.dat'
+
+/** The formats that we can't read, by their first bytes in hex, with a command that converts them. */
+const OTHER_FORMATS = [
+  { start: /^(?:fffe|feff)/, problem: 'in UTF-16, as after > in PowerShell', command: 'iconv -f UTF-16 -t UTF-8' },
+  { start: /^(?:28b52ffd|5.2a4d18)/, problem: 'compressed with zstd', command: 'zstd -dc' },
+  { start: /^04224d18/, problem: 'compressed with lz4', command: 'lz4 -dc' },
+  { start: /^fd377a58/, problem: 'compressed with xz', command: 'xz -dc' },
+  { start: /^425a683/, problem: 'compressed with bzip2', command: 'bzip2 -dc' },
+] as const
 
 export interface SourceOptions extends DumpOptions {
   readonly logger: Logger
@@ -77,6 +88,12 @@ function parseSourceUrl(source: string): string {
 async function* readFileRows(chunks: AsyncIterable<Buffer>, options: SourceOptions): AsyncGenerator<RowBatch> {
   await using input = new PeekableStream(gunzipIfCompressed(chunks))
   const start = Buffer.from(await input.peekBytes(BLOCK_SIZE))
+  const format = OTHER_FORMATS.find((candidate) => candidate.start.test(start.toString('hex')))
+  if (format !== undefined) {
+    const advice = `pipe the output of ${format.command} FILE to gossip-price merge -`
+    throw new DumpError('unreadable', `the source is ${format.problem}: ${advice}`)
+  }
+
   const startsWith = (prefix: string): boolean => start.toString(RAW_BYTES, 0, prefix.length) === prefix
   const content = input.read() as AsyncIterable<Buffer>
 
@@ -93,7 +110,8 @@ async function* dumpDatabase(logger: Logger, url: string): AsyncGenerator<Buffer
   } catch (cause) {
     if (isBug(cause)) throw cause
     // The usual advice for a failed connection refers to the database that the command writes to.
-    const reason = getErrorMessage(cause).replaceAll(URL_SETTING, "the source's URL")
+    const explained = cause instanceof DatabaseError ? toUnavailableError(cause, url) : cause
+    const reason = getErrorMessage(explained).replaceAll(URL_SETTING, "the source's URL")
     throw new DumpError('unreadable', `cannot read the source ${describeDatabase(url)}: ${reason}`, { cause })
   }
 }

@@ -41,7 +41,7 @@ export function requireNodeDirectory(
   lastAdvice = 'For a cluster, see docs/database-backups.md',
 ): void {
   if (belongsToCluster(dataDir)) {
-    const advice = 'see "Back up the database" and "Restore a backup" in docs/database-backups.md'
+    const advice = 'see "Dump the database" and "Restore a dump" in docs/database-backups.md'
     throw new BackupError('cluster', `${dataDir} belongs to a cluster, whose nodes share a database: ${advice}`)
   }
   if (findNodeFiles(dataDir).length > 0) return

@@ -90,8 +90,9 @@ export async function* readPostgresFolder(folder: string): AsyncGenerator<RowBat
 function createNoPricesError(): BackupError {
   return new BackupError(
     'missing-part',
-    'the source has no prices: use another backup, or a dump. The prices in your own Postgres are only in a backup from release ' +
-      '4.0.0 or later, and not if it was made with --without-database, or while that database was down',
+    "the source has no node's prices. If it contains a dump, such as the prices.dump of a Compose backup, pass that dump itself " +
+      "to gossip-price merge. A node's backup has the prices of your own Postgres only since release 4.0.0, and not if it was " +
+      'made with --without-database, or while that database was down',
   )
 }
 

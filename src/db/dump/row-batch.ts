@@ -18,6 +18,12 @@ export type HistoryTable = (typeof HISTORY_TABLES)[number]
 /** The tables whose rows have signatures. */
 export const SIGNED_TABLES = ['network_versions', 'prices', 'equivocations', 'signed_days', 'day_stamps'] as const
 
+export type SignedTable = (typeof SIGNED_TABLES)[number]
+
+export function isPriceTable(table: HistoryTable): table is 'prices' | 'equivocations' {
+  return table === 'prices' || table === 'equivocations'
+}
+
 /** The lines of a source are not decoded. In this encoding, each character of a string stands for one byte. */
 export const RAW_BYTES = 'latin1'
 

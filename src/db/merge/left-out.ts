@@ -1,9 +1,7 @@
 import { getOrInsert } from '../../lib/memoize.ts'
 import type { HistoryTable } from '../dump/row-batch.ts'
 
-/** A row of the source that a merge doesn't add. */
-export interface LeftOutRow {
-  readonly table: HistoryTable
+export interface LeftOutCause {
   /**
    * - `damaged`: it can't be read, or Postgres refuses it.
    * - `conflict`: it contradicts what the database has.
@@ -12,9 +10,15 @@ export interface LeftOutRow {
   readonly kind: 'damaged' | 'conflict' | 'invalid'
   /** Rows with the same code are reported together. */
   readonly code: string
-  /** Identifies the row, for example by its id. Like `reason`, it may contain untrusted text. */
-  readonly name: string
+  /** It may contain untrusted text. */
   readonly reason: string
+}
+
+/** A row of the source that a merge doesn't add. */
+export interface LeftOutRow extends LeftOutCause {
+  readonly table: HistoryTable
+  /** Identifies the row, for example by its id. It may contain untrusted text. */
+  readonly name: string
 }
 
 /** Rows that were left out for the same kind of reason, described by the first of them. */

@@ -20,13 +20,13 @@ export const WITHOUT_POOLER: false | string = skipUnless(findExecutable('pgbounc
 /**
  * Starts a pgbouncer with default settings in front of a server.
  *
- * @param options - `mode` is the pool mode: a client keeps its server connection for a session or for a transaction
+ * @param options - `mode` is the pool mode: a client keeps its server connection for a session, a transaction or a statement
  * @returns the database URL through the pooler
  */
 export async function startPooler(
   t: TestContext,
   url: string,
-  { mode }: { readonly mode: 'session' | 'transaction' },
+  { mode }: { readonly mode: 'session' | 'transaction' | 'statement' },
 ): Promise<string> {
   const program = findExecutable('pgbouncer')
   if (program === undefined) throw new Error(MISSING)

@@ -16,7 +16,7 @@ import { defer } from '../../helpers/defer.ts'
 import { Document, readRepositoryFile } from '../../helpers/documents.ts'
 
 const MANUAL = new Document('docs/database-backups.md')
-const BACK_UP = MANUAL.getBlock('## Back up the database')
+const BACK_UP = MANUAL.getBlock('## Dump the database')
 
 async function startWithoutPublicGrants(t: TestContext): Promise<HostedPostgres> {
   const server = await startHostedPostgres(t, 'rds')

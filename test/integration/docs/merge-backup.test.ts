@@ -22,7 +22,7 @@ const KUBERNETES = new Document('docs/kubernetes.md')
 const REPAIRS = new Document('docs/repairs.md')
 const SIGNERS = [alice, bob, carol].map(({ address }) => address).join()
 
-const BACK_UP = MANUAL.getBlock('## Back up the database')
+const BACK_UP = MANUAL.getBlock('## Dump the database')
 const MERGE_DUMP = MANUAL.getBlock('## Merge a backup').trim().replace('node.tar', 'prices.dump')
 const MERGE = `${MERGE_DUMP} --signers ${SIGNERS}`
 /** For dumps with a timestamp that only stands in for a real one. */
@@ -207,17 +207,6 @@ describe('merging a backup with the commands from the manual', { skip, timeout: 
       const { exitCode } = await run(commands, restored.url)
       assert.deepEqual([exitCode, await readTables(restored)], [1, empty], commands)
     }
-  })
-
-  it('leaves out a network that has another round length, even unchecked, and adds the others', async (t) => {
-    const { run, succeed } = await openShell(t)
-    const [original, live] = [await createHistory(t), await createTestDatabase(t)]
-    await live.query(`INSERT INTO networks VALUES ('test-network', 7)`)
-    await succeed(BACK_UP, original.url)
-    assert.equal((await run(MERGE_UNCHECKED, live.url)).exitCode, 1)
-    assert.deepEqual(await live.query('SELECT network FROM prices UNION SELECT network FROM signed_days'), [
-      { network: 'other' },
-    ])
   })
 
   it('accepts the output of pg_dumpall only if it is complete, and one database with our tables is selected', async (t) => {

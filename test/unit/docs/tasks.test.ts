@@ -14,7 +14,7 @@ const PROCEDURES = [
   ['docs/signing-keys.md', "If a single node's key has leaked", SINGLE_NODES],
   ['docs/backup-details.md', 'Restore over an existing node', SINGLE_NODES],
   ['docs/backup-details.md', 'Check a restore', [...SINGLE_NODES, 'compose', 'helm']],
-  ['docs/backup-details.md', 'If the variables are lost', SINGLE_NODES],
+  ['older-releases.md', 'If the variables are lost', SINGLE_NODES],
 ] as const
 
 function readSection(page: string, heading: string): string {
@@ -41,7 +41,7 @@ describe('the common tasks of the manual', () => {
   it('use only functions that each of their installations defines, and link them', () => {
     for (const [page, heading, installations] of PROCEDURES) {
       const section = readSection(page, heading)
-      assert.ok(section.includes('(containers.md#shell-functions)'), heading)
+      assert.ok(section.includes('containers.md#shell-functions)'), heading)
       assert.ok(!section.includes("'COMMAND'"), heading)
       for (const installation of installations) {
         const names = section.match(FUNCTION_NAME) ?? assert.fail(heading)

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { resolve } from 'node:path'
 import { describe, it } from 'node:test'
 import { inlinePgVariables } from '../../../src/db/connection/database-target.ts'
 import { parseConnectionString } from '../../../src/lib/connection-string.ts'
@@ -71,4 +72,15 @@ it('a node passes a password from its environment on to commands', (t) => {
   t.mock.property(process, 'env', { PGPASSWORD: password, PGUSER: 'other' })
   const settings = parseConnectionString(inlinePgVariables('postgres://u@h:1/db'))
   assert.deepEqual(settings, { user: 'u', password, host: 'h', port: '1', dbname: 'db' })
+})
+
+it("a node passes on its files' full paths, because cron runs commands in another directory", (t) => {
+  t.mock.property(process, 'env', { PGSSLKEY: 'key' })
+  const inline = (query: string) => parseConnectionString(inlinePgVariables(`postgres://h/db?${query}`))
+  const { passfile, sslrootcert, sslcert, sslkey } = inline('passfile=system&sslrootcert=ca.pem&sslcert=/cert')
+  assert.deepEqual(
+    [passfile, sslrootcert, sslcert, sslkey],
+    [resolve('system'), resolve('ca.pem'), '/cert', resolve('key')],
+  )
+  assert.equal(inline('sslrootcert=system')['sslrootcert'], 'system')
 })

@@ -5,7 +5,7 @@ import { connectDatabase } from '../../../db/connection/connection.ts'
 import { toUnavailableError } from '../../../db/connection/database-errors.ts'
 import type { LeftOutGroup } from '../../../db/merge/left-out.ts'
 import { type MergeOptions, type MergeProgress, type MergeResult, mergeRows } from '../../../db/merge/merge-rows.ts'
-import type { HistoryTable, RowBatch } from '../../../db/dump/row-batch.ts'
+import { type HistoryTable, type RowBatch, isPriceTable } from '../../../db/dump/row-batch.ts'
 import { requireFullPackage } from '../../../db/schema/installation.ts'
 import { migrate } from '../../../db/schema/migrations.ts'
 import type { Logger } from '../../../lib/logger.ts'
@@ -40,8 +40,12 @@ export async function runMerge(
   requireFullPackage()
   await migrate({ logger }, { url })
   await using client = await connectDatabase({ logger }, url)
+  // If the connection is closed between two queries, only this event has the reason.
+  let connectionError: Error | undefined
+  client.once('error', (error) => (connectionError = error))
   return await mergeRows(client, source, options).catch((error: unknown) => {
-    throw error instanceof DatabaseError ? toUnavailableError(error, url) : error
+    const cause = error instanceof DatabaseError ? error : connectionError
+    throw cause === undefined ? error : toUnavailableError(cause, url)
   })
 }
 
@@ -69,12 +73,33 @@ export function showMergeProgress(): MergeProgressBar {
 }
 
 /** The lines may contain text from the source, so they have to be escaped. */
-export function describeMerge({ added, leftOut, unconfirmedNetworks }: MergeResult): readonly string[] {
+export function describeMerge(result: MergeResult): readonly string[] {
+  const { added, leftOut, unconfirmedNetworks, ignored, networksWithGap } = result
   const counts = [formatCount(added.prices, 'price'), formatCount(added.signedDays, 'signed day')]
   if (added.timestamps > 0) counts.push(formatCount(added.timestamps, 'timestamp'))
   if (added.versions > 0) counts.push(formatCount(added.versions, 'network version'))
 
   const lines = [`Added ${formatList(counts)}.`]
+  if (ignored.omitted > 0) {
+    lines.push(
+      `No longer counted: ${formatCount(ignored.omitted, 'price')} of the database or the source, because a signed day counts ` +
+        'only the prices that its record lists.',
+    )
+  }
+  if (ignored.disputed > 0) {
+    lines.push(
+      `No longer counted: ${formatCount(ignored.disputed, 'price')}, because a signer has proposed several for the same round.`,
+    )
+  }
+  if (networksWithGap.length > 0) {
+    lines.push(
+      `The source begins after the first open round of ${formatList(networksWithGap)}, so the cursor of final rounds stays. ` +
+        'Merge a source that also has the rounds in between.',
+    )
+  }
+  if (leftOut.some(({ table }) => isPriceTable(table))) {
+    lines.push('The cursor of final rounds stays, because prices were left out.')
+  }
   if (unconfirmedNetworks.length > 0) {
     lines.push(
       `The rows of ${formatList(unconfirmedNetworks)} were checked only against their own signatures, which anybody could ` +
@@ -100,8 +125,8 @@ function chooseAdvice(leftOut: readonly LeftOutGroup[]): string {
   if (leftOut.some(({ kind }) => kind === 'invalid')) {
     return 'Check that these are the right source and the right signers. Only if you trust the invalid rows, add them with --unchecked'
   }
-  if (leftOut.some(({ code }) => code === 'refused')) {
-    return 'If the cause is a column or a constraint that you have added, change it and run gossip-price merge. Otherwise, another backup may have intact copies'
+  if (leftOut.some(({ code }) => code === 'refused' || code === 'skipped')) {
+    return 'If the cause is a column, a constraint, an index or a trigger that you have added, change it and run gossip-price merge. Otherwise, another backup may have intact copies'
   }
   return 'Another backup may have intact copies'
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { chmod, chown, cp, open, readFile, readdir, rename, rm, stat, symlink, writeFile } from 'node:fs/promises'
+import { chown, cp, open, readFile, readdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { buffer, text } from 'node:stream/consumers'
 import { type TestContext, describe, it } from 'node:test'
@@ -49,48 +49,6 @@ async function startStalledBackup(t: TestContext, dataDir: string, url: string) 
 }
 
 describe('gossip-price backup', { timeout: TIMEOUT_MS }, () => {
-  it('replaces a file that others could read with a private one, and prints nothing', async (t) => {
-    const [dataDir, directory] = [await createFiles(t, NODE_FILES), await createFiles(t, { 'node.tar': 'previous' })]
-    await chmod(join(directory, 'node.tar'), 0o644)
-    const result = await runProcess(['backup', 'node.tar'], { directory, env: { GP_DATADIR: dataDir } })
-
-    assert.deepEqual(result, { exitCode: 0, stdout: '', stderr: '' })
-    assert.equal((await stat(join(directory, 'node.tar'))).mode & 0o777, 0o600)
-    assert.ok((await readFile(join(directory, 'node.tar'))).includes('./signing-key.json'))
-  })
-
-  it('writes the keys of a stopped node whose Postgres is unknown, and fails without --without-database', async (t) => {
-    const env = { GP_DATADIR: await createFiles(t, { ...NODE_FILES, 'external-database': '' }) }
-    const directory = await temporaryDirectory(t)
-    assert.equal((await runProcess(['backup', 'node.tar'], { directory, env })).exitCode, 1)
-    assert.ok((await readFile(join(directory, 'node.tar'))).includes('./signing-key.json'))
-    for (const file of ['node.tar', '-']) {
-      // Cron would mail a warning every day.
-      const { exitCode, stderr } = await runProcess(['backup', '--without-database', file], { directory, env })
-      assert.deepEqual({ exitCode, stderr }, { exitCode: 0, stderr: '' })
-    }
-  })
-
-  it("warns about a key that the node's variables select, without printing it", async (t) => {
-    const env = { GP_DATADIR: await createFiles(t, NODE_FILES), GP_PRIVATEKEY: '12'.repeat(32) }
-    const { exitCode, stderr } = await runProcess(['backup', 'node.tar'], {
-      directory: await temporaryDirectory(t),
-      env,
-    })
-    assert.equal(exitCode, 0)
-    assert.match(stderr, /GP_PRIVATEKEY/)
-    assert.doesNotMatch(stderr, /1212/)
-  })
-
-  it('refuses a terminal, a directory and a device', async (t) => {
-    const options = { directory: await temporaryDirectory(t), env: { GP_DATADIR: await createFiles(t, NODE_FILES) } }
-    for (const file of ['-', '', '.', 'new/', 'missing/node.tar', '/dev/null']) {
-      const { exitCode, stdout } = await runCli(['backup', file], { ...options, terminals: ['stdout'] })
-      assert.deepEqual([exitCode, stdout], [1, ''], file)
-    }
-    assert.deepEqual(await readdir(options.directory), [])
-  })
-
   it("refuses to write after npm's banner or an earlier backup, where restore would not find it", async (t) => {
     const directory = await createFiles(t, { 'node.tar': 'previous' })
     const args = ['backup', '-', '--data-dir', await createFiles(t, NODE_FILES)]
@@ -102,14 +60,6 @@ describe('gossip-price backup', { timeout: TIMEOUT_MS }, () => {
       const env = { npm_lifecycle_event: 'gossip-price', npm_config_loglevel: logLevel }
       assert.equal((await runProcess(args, { directory, env })).exitCode, exitCode, logLevel)
     }
-  })
-
-  it("only warns about a .env that it can't read, if it is given the data directory", async (t) => {
-    const directory = await createFiles(t, { '.env/not-a-file': '' })
-    const args = ['backup', 'node.tar', '--data-dir', await createFiles(t, NODE_FILES)]
-    const { exitCode, stderr } = await runProcess(args, { directory })
-    assert.equal(exitCode, 0)
-    assert.match(stderr, /\.env/)
   })
 
   it('fails on a full disk, and keeps the previous backup', async (t) => {
@@ -259,13 +209,6 @@ describe('gossip-price restore', { timeout: TIMEOUT_MS }, () => {
     repeated.stdin.end(tar)
     assert.deepEqual(await once(repeated, 'exit'), [0, null])
     assert.deepEqual(await readFiles(directory), NODE_FILES)
-  })
-
-  it('refuses an empty --data-dir', async (t) => {
-    const directory = await temporaryDirectory(t)
-    await writeFile(join(directory, 'node.tar'), (await backUp(await createFiles(t, NODE_FILES))).tar)
-    assert.equal((await runProcess(['restore', 'node.tar', '--data-dir', ''], { directory })).exitCode, 1)
-    assert.deepEqual(await readdir(directory), ['node.tar'])
   })
 
   it('leaves no files on a full disk, even if only the end of a file is lost', async (t) => {

@@ -1,0 +1,223 @@
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
+import { appendFile, chmod, mkdir, readFile, readdir, symlink, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { type TestContext, describe, it } from 'node:test'
+import { zstdCompressSync } from 'node:zlib'
+import { connectDatabase } from '../../../../../src/db/connection/connection.ts'
+import { DUMP_END } from '../../../../../src/db/dump/read-dump.ts'
+import { writeDump } from '../../../../../src/db/dump/write-dump.ts'
+import { listSignatures } from '../../../../../src/protocol/statement.ts'
+import { firstVersion } from '../../../../helpers/agreements/members/version-chains.ts'
+import { STATIC_MEMBERS, mockRunningNode } from '../../../../helpers/cli/mock-node.ts'
+import { createFiles } from '../../../../helpers/cli/node-files.ts'
+import { runCli, runProcess } from '../../../../helpers/cli/run-cli.ts'
+import { readTables } from '../../../../helpers/db/backup-shell.ts'
+import { WITHOUT_POOLER, startPooler } from '../../../../helpers/db/pgbouncer.ts'
+import { query } from '../../../../helpers/db/postgres-server.ts'
+import { type TestDatabase, createTestDatabase, startOwnPostgres } from '../../../../helpers/db/postgres.ts'
+import { openPriceTable } from '../../../../helpers/db/price-tables.ts'
+import { createDatabase, getId, readIds, rowAt, saveDay } from '../../../../helpers/db/short-history.ts'
+import { readRepositoryFile } from '../../../../helpers/documents.ts'
+import { alice, bob, carol, testSigner } from '../../../../helpers/protocol/statements.ts'
+import { WITHOUT_OPENSSL } from '../../../../helpers/protocol/timestamp-authority.ts'
+import { SIGNERS, createTestAuthority } from '../../../../helpers/protocol/timestamped-days.ts'
+import { RecordingLogger } from '../../../../helpers/recorders.ts'
+import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
+
+const STRANGER = testSigner(91)
+
+async function openShell(t: TestContext, { url }: Pick<TestDatabase, 'url'>, variables = {}) {
+  const directory = await temporaryDirectory(t)
+  const env = { GP_DATABASEURL: url, GP_DATADIR: directory, ...variables }
+  const run = (...args: string[]) => runCli(args, { directory, env })
+  async function mergeFile(content: string | Buffer, ...flags: string[]) {
+    await writeFile(join(directory, 'source'), content)
+    return await run('merge', 'source', ...SIGNERS, ...flags)
+  }
+  return { directory, env, run, mergeFile }
+}
+
+async function dump({ url }: TestDatabase): Promise<string> {
+  await using client = await connectDatabase({ logger: new RecordingLogger() }, url)
+  return await text(writeDump(client))
+}
+
+describe('gossip-price merge', () => {
+  it('trusts the node that writes to the database, and reports all that it did', async (t) => {
+    const [forged, unchecked] = [rowAt(1, [STRANGER]), rowAt(2, [STRANGER], 'other')]
+    const [source, live] = [await createDatabase(t, [rowAt(0), forged, unchecked]), await createDatabase(t, [rowAt(3)])]
+    await saveDay(source, rowAt(0))
+    const { directory, run } = await openShell(t, live)
+    await mkdir(join(directory, 'a'))
+    await mockRunningNode(t, join(directory, 'a'), { databaseUrl: source.url })
+    for (const flags of [[], ['--threshold', '1'], ['--signers', alice.address]]) {
+      assert.equal((await run('merge', source.url, ...flags)).exitCode, 1)
+    }
+    assert.deepEqual(await readIds(live, 'prices'), [getId(rowAt(3))])
+
+    await mockRunningNode(t, directory, { databaseUrl: live.url, membership: STATIC_MEMBERS })
+    const { exitCode, stdout } = await run('merge', source.url, '--database', live.url)
+    assert.equal(exitCode, 1)
+    assert.match(stdout, /^Added 2 prices and 1 signed day.*counted: 1 price.*cursor.*rows of other were checked only/s)
+    assert.ok(stdout.includes(getId(forged)), stdout)
+    assert.deepEqual(await readIds(live, 'prices'), [rowAt(0), unchecked, rowAt(3)].map(getId))
+    assert.equal((await run('merge', source.url, '--unchecked')).exitCode, 0)
+    assert.ok((await readIds(live, 'prices')).includes(getId(forged)))
+  })
+
+  it('chooses the same node as verify beside nodes of two networks', async (t) => {
+    const members = [alice, bob, carol]
+    const version = firstVersion(members.map((member) => [member, ''] as const))
+    const live = await createDatabase(t, [rowAt(0), rowAt(0, [bob], 'open'), rowAt(0, [bob], 'third')])
+    await openPriceTable(live).versions.saveVersions([version])
+    const source = await createDatabase(t, [
+      rowAt(1, [STRANGER]),
+      rowAt(2, [STRANGER], 'open'),
+      rowAt(3, [STRANGER], 'third'),
+    ])
+    const { directory, run } = await openShell(t, live)
+    await mockRunningNode(t, directory, { databaseUrl: live.url, network: 'open' })
+    await mkdir(join(directory, 'second'))
+    const membership = { ...STATIC_MEMBERS, version: { ...version.version, id: version.id } }
+    await mockRunningNode(t, join(directory, 'second'), {
+      databaseUrl: live.url.replace(/\/\/\w+/, '//node'),
+      membership,
+    })
+
+    const network = ['--network', 'test-network']
+    assert.equal((await run('verify', ...network)).exitCode, 0)
+    assert.equal((await run('verify', ...network, '--database', live.url)).exitCode, 2)
+    assert.match((await run('merge', source.url, ...network)).stdout, /^Added 0 prices/)
+    assert.match((await run('merge', source.url, '--pin', version.id)).stdout, /^Added 0 prices/)
+    // An open network accepts a stranger's price, but only for itself.
+    assert.match((await run('merge', source.url)).stdout, /^Added 1 price.*rows of open were checked only/s)
+  })
+
+  it("creates the tables, needs only the writer's role, and copes with added columns", async (t) => {
+    const [source, live] = [await createDatabase(t, [rowAt(0)]), await createTestDatabase(t, { migrated: false })]
+    const { run } = await openShell(t, live)
+    assert.equal((await run('merge', source.url, ...SIGNERS)).exitCode, 0)
+
+    await openPriceTable(source).write([rowAt(1)])
+    await saveDay(source, rowAt(1))
+    await source.query("ALTER TABLE prices ADD number int DEFAULT 1, ADD only_there text, ADD note text DEFAULT 'é'")
+    await live.query('ALTER TABLE prices ADD note text, ADD number int GENERATED ALWAYS AS IDENTITY UNIQUE')
+    const writer = await live.createRole()
+    await live.query(readRepositoryFile('sql/prices-writer.sql').replaceAll('prices_writer', writer.role))
+    const { exitCode, stderr } = await run('merge', source.url, '--database', writer.url, ...SIGNERS)
+    assert.deepEqual([exitCode, stderr.includes('only_there')], [0, true], stderr)
+    assert.deepEqual(await live.query('SELECT number, note FROM prices ORDER BY round'), [
+      { number: 1, note: null },
+      { number: 2, note: 'é' },
+    ])
+  })
+
+  it('adds only the timestamps that verify accepts', { skip: WITHOUT_OPENSSL }, async (t) => {
+    const authority = await createTestAuthority(t)
+    const [source, live] = [await createTestDatabase(t), await createTestDatabase(t)]
+    const { timestamps } = openPriceTable(source)
+    for (const [index, change] of [{}, { timeMs: 1_000 }, { token: 'AAAA' }, { day: 1 }].entries()) {
+      const { record, signatures } = await saveDay(source, rowAt(144 * index))
+      const stamp = authority.stampText(JSON.stringify({ record, signatures: listSignatures(signatures) }))
+      await timestamps.saveTimestamp({ ...stamp, day: record.day, timeMs: Date.now(), ...(change as object) })
+    }
+    const { run } = await openShell(t, live)
+
+    assert.equal((await run('merge', source.url, ...SIGNERS)).exitCode, 1)
+    assert.deepEqual(await live.query('TABLE day_stamps'), [])
+    assert.equal((await run('merge', source.url, ...SIGNERS, '--stamp-roots', authority.rootFile)).exitCode, 1)
+    const intact = await source.query('SELECT * FROM day_stamps WHERE day > 1 ORDER BY day LIMIT 1')
+    assert.deepEqual(await live.query('TABLE day_stamps'), intact)
+  })
+
+  it('adds nothing from a source that it cannot read to the end, and names the next step', async (t) => {
+    const [sql, live] = [await dump(await createDatabase(t, [rowAt(0)])), await createTestDatabase(t)]
+    const bin = await createFiles(t, {})
+    const { run, mergeFile } = await openShell(t, live, { PATH: bin })
+    const folder = await createFiles(t, { 'prices.dump': 'PGDMP', 'keys.tar': '' })
+
+    for (const [{ exitCode, stdout, stderr }, advice] of [
+      [await mergeFile(sql.replace(DUMP_END, '')), /cut off/],
+      [await mergeFile(sql, '--source-database', 'other'), /no database other/],
+      [await mergeFile(Buffer.from(`\uFEFF${sql}`, 'utf16le')), /iconv -f UTF-16/],
+      [await mergeFile(zstdCompressSync(sql)), /zstd -dc/],
+      [await mergeFile('PGDMP'), /needs pg_restore/],
+      [await mergeFile(execFileSync('tar', ['-C', folder, '-cf', '-', '.'])), /prices\.dump/],
+      [await run('merge', folder, ...SIGNERS), /prices\.dump/],
+      [await run('merge', 'postgres://user:hunter2@127.0.0.1:1/prices', ...SIGNERS), /127\.0\.0\.1:1/],
+      [await run('merge', 'host=127.0.0.1 port=x password=hunter2', ...SIGNERS), /port/],
+      [await run('merge', 'user:hunter2@127.0.0.1:1/prices', ...SIGNERS), /URL/],
+    ] as const) {
+      assert.deepEqual([exitCode, stdout], [1, ''], stderr)
+      assert.match(stderr, advice)
+      assert.doesNotMatch(stderr, /hunter2|GP_DATABASEURL/)
+    }
+    assert.deepEqual(await readIds(live), [])
+  })
+
+  it("converts an archive with pg_restore, heeds its exit code, and runs none of a dump's SQL", async (t) => {
+    const [sql, live] = [await dump(await createDatabase(t, [rowAt(0)])), await createTestDatabase(t)]
+    const bin = await createFiles(t, { pg_restore: '#!/bin/sh\nread -r _ code; /bin/cat; exit "$code"' })
+    await chmod(join(bin, 'pg_restore'), 0o755)
+    const { mergeFile } = await openShell(t, live, { PATH: bin })
+
+    assert.equal((await mergeFile(`PGDMP 1\n${sql}`)).exitCode, 1)
+    assert.deepEqual(await readIds(live), [])
+    assert.equal((await mergeFile(`PGDMP 0\n${sql.replace(DUMP_END, 'DROP TABLE prices CASCADE;\n$&')}`)).exitCode, 0)
+    assert.deepEqual(await readIds(live), [getId(rowAt(0))])
+  })
+
+  it('names a pooler that ends its transaction', { skip: WITHOUT_POOLER }, async (t) => {
+    const [source, live] = [await createDatabase(t, [rowAt(0)]), await createTestDatabase(t)]
+    const { run } = await openShell(t, live)
+    const pooled = await startPooler(t, live.url, { mode: 'statement' })
+    for (const args of [[source.url, '--database', pooled], [pooled]]) {
+      const { exitCode, stderr } = await run('merge', ...args, ...SIGNERS)
+      assert.equal(exitCode, 1)
+      assert.match(stderr, /pooler .* ended a transaction/)
+    }
+  })
+
+  it('reads an embedded Postgres from a backup or a folder, and neither changes it nor uses its settings', async (t) => {
+    const [server, history] = [await startOwnPostgres(t), await createDatabase(t, [rowAt(0)])]
+    const [live, restored] = [await createTestDatabase(t), await createTestDatabase(t)]
+    const temporary = await temporaryDirectory(t)
+    await chmod(temporary, 0o711)
+    const { directory, env, run } = await openShell(t, live, { TMPDIR: temporary })
+    await run('merge', history.url, '--database', server.url, ...SIGNERS)
+    const folder = await temporaryDirectory(t)
+    await symlink(server.directory, join(folder, 'postgres'))
+    assert.match((await run('merge', folder, ...SIGNERS)).stderr, /is running/)
+
+    await query(server.url, "SELECT pg_create_physical_replication_slot('standby')")
+    assert.equal((await run('backup', 'node.tar', '--data-dir', folder)).exitCode, 0)
+    const options = { directory, env: { ...env, GP_DATABASEURL: restored.url } }
+    const fromBackup = await runCli(['merge', 'node.tar', ...SIGNERS], options)
+    assert.equal(fromBackup.exitCode, 0, fromBackup.stderr)
+    await server.stop()
+
+    const marker = join(await temporaryDirectory(t), 'archived')
+    const settings = `archive_mode = on\narchive_command = 'touch ${marker}'\nshared_preload_libraries = 'missing'\n`
+    await appendFile(join(server.directory, 'data/postgresql.auto.conf'), settings)
+    const readControlFile = () => readFile(join(server.directory, 'data/global/pg_control'))
+    const control = await readControlFile()
+    const { exitCode, stderr } = await run('merge', folder, ...SIGNERS)
+
+    assert.equal(exitCode, 0, stderr)
+    for (const database of [live, restored]) assert.deepEqual(await readTables(database), await readTables(history))
+    assert.deepEqual([await readControlFile(), existsSync(marker), await readdir(temporary)], [control, false, []])
+  })
+
+  it('reads a backup that another process writes to standard output', async (t) => {
+    const [source, live] = [await createDatabase(t, [rowAt(0)]), await createTestDatabase(t)]
+    const { directory, env } = await openShell(t, live)
+    await writeFile(join(directory, 'peer-key'), '')
+    const backup = await runProcess(['backup', '-', '--database', source.url], { directory, env })
+    const merged = await runProcess(['merge', '-', ...SIGNERS], { directory, env, stdin: backup.stdout })
+    assert.deepEqual([backup.exitCode, merged.exitCode], [0, 0], backup.stderr + merged.stderr)
+    assert.deepEqual(await readIds(live), [getId(rowAt(0))])
+  })
+})
