@@ -1,5 +1,6 @@
 // Measures what it costs to read past prices: in the JavaScript client, on a node, and behind a cache.
 
+import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,12 +8,11 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { DAY_MS } from '../src/lib/time.ts'
-import { DAY_INDEX_PATH } from '../src/protocol/days/day-files.ts'
 import { INTERVAL_MS } from '../test/helpers/protocol/statements.ts'
 import { SETTINGS, PAIR, SIGNERS, type SampleDays, createRecentDays, serveSignedDays } from './days-server.ts'
 import { HOST, NodeProcess, type Version } from './node-process.ts'
 import type { Measurement } from './report.ts'
-import { insertSample } from './signed-rows.ts'
+import { insertSample, insertSignedRows } from './signed-rows.ts'
 import type { Workbench } from './workbench.ts'
 
 /** The real node gets only a few days, because each of its rows needs real signatures. */
@@ -24,6 +24,7 @@ const MEASURED_PASSES = 200
 const PAUSE_BETWEEN_PASSES_MS = 75
 /** How many times each version's client reads the year. The mean is reported. */
 const CLIENT_RUNS = 8
+const UNSIGNED_DAY_RUNS = 3
 const CACHED_DAYS = 60
 const CACHE_CLIENTS = 2
 
@@ -37,7 +38,8 @@ export async function measureYear(workbench: Workbench): Promise<Measurement[]> 
   const sample = createRecentDays(NODE_DAYS)
   const nodes: DaysNode[] = []
   try {
-    for (const version of workbench.versions) nodes.push(await startNodeWithDays(workbench, version, sample))
+    for (const version of workbench.versions)
+      nodes.push(await startNode(workbench, version, (url) => insertSample(url, sample)))
     const clientCpuMs = await measureClients(workbench.versions)
     const nodeCpuMs = await measureNodes(nodes, sample)
     return [
@@ -54,6 +56,26 @@ export async function measureYear(workbench: Workbench): Promise<Measurement[]> 
   }
 }
 
+/** Measures the CPU time for the client to read a day that has no record yet, so that it has to verify every row. */
+export async function measureUnsignedDay(workbench: Workbench): Promise<Measurement[]> {
+  const endMs = Math.floor(Date.now() / INTERVAL_MS) * INTERVAL_MS
+  const rows = { signers: SIGNERS, rounds: DAY_MS / INTERVAL_MS + 1, untilMs: endMs + INTERVAL_MS }
+  const totalsMs = workbench.versions.map(() => 0)
+  const [version = assert.fail()] = workbench.versions
+  const { node, url } = await startNode(workbench, version, (databaseUrl) => insertSignedRows(databaseUrl, rows))
+  try {
+    for (let run = 0; run < UNSIGNED_DAY_RUNS; run++) {
+      const period = { startMs: endMs - DAY_MS, endMs }
+      const cpuMs = await Promise.all(workbench.versions.map((client) => runClient(client, url, period)))
+      for (const [index, ms] of cpuMs.entries()) totalsMs[index] = (totalsMs[index] ?? 0) + ms
+    }
+  } finally {
+    await node.stop()
+  }
+  const values = totalsMs.map((totalMs) => totalMs / UNSIGNED_DAY_RUNS / 1_000)
+  return [{ name: 'JavaScript client: an unsigned day', unit: 'CPU s', values, note: '144 rounds with 4 proposals' }]
+}
+
 /** @returns the CPU time that each version's client needs to read a year, in milliseconds */
 async function measureClients(versions: readonly Version[]): Promise<readonly number[]> {
   const server = await serveSignedDays(365)
@@ -61,7 +83,7 @@ async function measureClients(versions: readonly Version[]): Promise<readonly nu
   try {
     for (let run = 0; run < CLIENT_RUNS; run++) {
       // The versions run at the same time, because other load on the machine changes consecutive results by up to 20%.
-      const cpuMs = await Promise.all(versions.map((version) => runClient(version, server.url)))
+      const cpuMs = await Promise.all(versions.map((version) => runClient(version, server.url, getRecentPeriod(365))))
       totalsMs = totalsMs.map((totalMs, index) => totalMs + (cpuMs[index] as number))
     }
   } finally {
@@ -86,7 +108,8 @@ export async function measureCache(workbench: Workbench): Promise<Measurement[]>
 
   await runNginx()
   try {
-    for (let client = 0; client < CACHE_CLIENTS; client++) await runClient(version, `http://${HOST}:${port}`)
+    for (let client = 0; client < CACHE_CLIENTS; client++)
+      await runClient(version, `http://${HOST}:${port}`, getRecentPeriod(CACHED_DAYS))
     const dayRequests = server.requestedPaths.filter((path) => path.startsWith(`/v1/days/${PAIR}/`))
     const values = [dayRequests.length / CACHED_DAYS]
     return [
@@ -123,31 +146,43 @@ http {
 }`
 }
 
+interface Period {
+  readonly startMs: number
+  readonly endMs: number
+}
+
+/** Returns the period of the days that `serveSignedDays` serves. */
+function getRecentPeriod(days: number): Period {
+  const endMs = Math.floor(Date.now() / DAY_MS) * DAY_MS
+  return { startMs: endMs - days * DAY_MS, endMs }
+}
+
 /**
- * Runs a version's client in a new process, where it reads all the days that `url` serves.
+ * Runs a version's client in a new process, where it reads the prices of a period.
  *
  * @returns the CPU time of that process, in milliseconds
  */
-async function runClient({ directory }: Version, url: string): Promise<number> {
+async function runClient({ directory }: Version, url: string, { startMs, endMs }: Period): Promise<number> {
   const client = pathToFileURL(join(directory, 'dist/client/index.js')).href
   const options = { nodes: [url], network: SETTINGS.network, signers: SIGNERS.map(({ address }) => address) }
   const program = `
 import { prices } from ${JSON.stringify(client)}
-const end = Math.floor(Date.now() / ${DAY_MS}) * ${DAY_MS}
-const { days } = await (await fetch('${url}/${DAY_INDEX_PATH}')).json()
-const start = Number(Object.keys(days)[0]) * ${DAY_MS}
-const found = await prices('${PAIR}', new Date(start), new Date(end), ${JSON.stringify(options)})
-if (found.length !== (end - start) / ${INTERVAL_MS}) throw new Error('unexpected number of prices: ' + found.length)
+const found = await prices('${PAIR}', new Date(${startMs}), new Date(${endMs}), ${JSON.stringify(options)})
+if (found.length !== ${(endMs - startMs) / INTERVAL_MS}) throw new Error('unexpected number of prices: ' + found.length)
 const { user, system } = process.cpuUsage()
 console.log((user + system) / 1_000)`
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program])
   return Number.parseFloat(stdout)
 }
 
-/** Starts a real node whose database contains the sample's rows and signed days. */
-async function startNodeWithDays(workbench: Workbench, version: Version, sample: SampleDays): Promise<DaysNode> {
+/** Starts a real node that only serves what `fillDatabase` has inserted. */
+async function startNode(
+  workbench: Workbench,
+  version: Version,
+  fillDatabase: (url: string) => Promise<void>,
+): Promise<DaysNode> {
   const databaseUrl = await workbench.createDatabase(version)
-  await insertSample(databaseUrl, sample)
+  await fillDatabase(databaseUrl)
 
   const peerPort = await workbench.findPorts(3)
   const httpPort = peerPort + 1

@@ -4,6 +4,7 @@ import { ROOT, readManifest, writeDistFile } from './files.ts'
 
 /** The files of the package, in `dist/client`. */
 export const CLIENT_FILES: readonly string[] = [
+  'browser.cjs',
   'browser.js',
   'index.cjs',
   'index.d.cts',
@@ -28,7 +29,7 @@ export function writeClientPackage(licenses: string): void {
     files: CLIENT_FILES,
     type: 'module',
     exports: {
-      require: { types: './index.d.cts', default: './index.cjs' },
+      require: { types: './index.d.cts', browser: './browser.cjs', default: './index.cjs' },
       browser: { types: './index.d.ts', default: './browser.js' },
       default: { types: './index.d.ts', default: './index.js' },
     },
