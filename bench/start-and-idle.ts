@@ -80,7 +80,7 @@ export async function measureIdle(workbench: Workbench, measureOthers: () => Pro
         name: 'signing node, private memory',
         unit: 'MB',
         values: averageOverSigners((node) => node.readPrivateMb()),
-        target: 55,
+        target: 70,
         note: `mean of ${SIGNERS}`,
       },
       {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import childProcess, { ChildProcess } from 'node:child_process'
 import { syncBuiltinESMExports } from 'node:module'
 import { it } from 'node:test'
-import { startNodeProcess } from '../../../../src/cli/cluster/node-process.ts'
+import { NODE_VARIABLES, startNodeProcess } from '../../../../src/cli/cluster/node-process.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 
@@ -17,6 +17,7 @@ it('a cluster reports each failure to spawn a node again, and keeps trying until
     syncBuiltinESMExports()
   })
   const node = startNodeProcess({ clock, logger, onLine() {}, onFatal: assert.fail }, { name: 'node1', env: {} })
+  assert.partialDeepStrictEqual(mock.calls[0]?.arguments[2], { env: NODE_VARIABLES })
   child.emit('message', { kind: 'ready' })
   child.emit('exit', 1, null)
 
