@@ -24,12 +24,13 @@ import { measureLargeTable } from './large-tables.ts'
 import { type Measurement, type SectionResult, describeMachine, formatHeader, formatSection } from './report.ts'
 import { measureRunningCost } from './running-cost.ts'
 import { measureSignatures } from './signatures.ts'
+import { measureSigningDays } from './signing-days.ts'
 import { measureSimulatedTraffic } from './simulated-traffic.ts'
 import { measureHelp, measureIdle, measureStart } from './start-and-idle.ts'
 import { measureStrangerFloods } from './stranger-floods.ts'
 import { measureVerifyMemory } from './verify-memory.ts'
 import { measureVerify } from './verify.ts'
-import { measureCache, measureYear } from './signed-days.ts'
+import { measureCache, measureUnsignedDay, measureYear } from './signed-days.ts'
 import { Workbench } from './workbench.ts'
 
 /** A group of measurements that `--only` selects by name. */
@@ -140,6 +141,10 @@ const SECTIONS: Readonly<Record<string, Section>> = {
     description: 'CPU time for the JavaScript client to read a year, and for a node to serve a signed day',
     measure: measureYear,
   },
+  'unsigned-day': {
+    description: 'CPU time for the JavaScript client to read a day that is not signed yet',
+    measure: measureUnsignedDay,
+  },
   payments: {
     description: 'CPU time and memory of "gossip-price value" for 10,000 payments',
     measure: measurePayments,
@@ -177,6 +182,11 @@ const SECTIONS: Readonly<Record<string, Section>> = {
   'large-days': {
     description: 'CPU time to store, extend and compare a day of 175,000 rows (ignores --compare)',
     measure: measureLargeDays,
+  },
+  'signing-days': {
+    description: 'peak memory while four signers sign two days of 172,800 rows, and a lagging peer copies them',
+    optional: true,
+    measure: measureSigningDays,
   },
   join: {
     description: 'cost of joining 10,000 orders to their prices, with 1 and with 64 pairs',
