@@ -1,13 +1,13 @@
 // Measures large networks. A small machine can't run two of them at once, so compared versions run one after the other.
 
+import { REFUSAL_REASONS } from '../src/protocol/refusal.ts'
 import { type Network, type NetworkPlan, readMetrics, withNetworks } from './network.ts'
 import type { Version } from './node-process.ts'
 import type { Measurement } from './report.ts'
+import { SETTLE_MS } from './running-cost.ts'
 import { type SocketCounters, countIncrease, readSocketCounters } from './sockets.ts'
 import { type Workbench, query } from './workbench.ts'
 
-/** Time for the nodes to finish the peer searches and syncs that follow their start. */
-const WARM_UP_MS = 30_000
 /** The length of the idle phase and of the phase with prices: a multiple of the status and sync intervals. */
 const PHASE_MS = 60_000
 /** Usage is read this long before a round starts, while the nodes are idle. */
@@ -41,6 +41,8 @@ interface ColdStartResult {
   readonly rowsPercent: number
   readonly cpuMs: number
   readonly warnings: number
+  /** The refusals to co-sign of all nodes since the launch, by code. */
+  readonly refusals: ReadonlyMap<string, number>
 }
 
 /** Measures whether a network recovers from starting all of its nodes at the same time. */
@@ -48,12 +50,23 @@ export async function measureColdStart(workbench: Workbench, plan: ColdStartPlan
   const results: ColdStartResult[] = []
   for (const version of workbench.versions) results.push(await runColdStart(workbench, version, plan))
 
-  const collect = (key: keyof ColdStartResult): number[] => results.map((result) => result[key])
+  const collect = (key: Exclude<keyof ColdStartResult, 'refusals'>): number[] => results.map((result) => result[key])
+  const codes = new Set(results.flatMap(({ refusals }) => [...refusals.keys()]))
   return [
     { name: 'rounds with a price', unit: '%', values: collect('roundsWithPricePercent'), target: 100, atLeast: true },
     { name: 'rows written', unit: '%', values: collect('rowsPercent'), target: 100, atLeast: true },
     { name: 'CPU time per node and round', unit: 'CPU ms', values: collect('cpuMs'), note: 'including idle time' },
     { name: 'warnings of all nodes since the launch', unit: '', values: collect('warnings') },
+    {
+      name: 'refusals of all nodes since the launch',
+      unit: '',
+      values: results.map(({ refusals }) => refusals.values().reduce((total, count) => total + count, 0)),
+    },
+    ...Array.from(codes, (code): Measurement => ({
+      name: `  ${code}`,
+      unit: '',
+      values: results.map(({ refusals }) => refusals.get(code) ?? 0),
+    })),
   ]
 }
 
@@ -82,11 +95,18 @@ async function runColdStart(workbench: Workbench, version: Version, plan: ColdSt
       rowsPercent: (100 * written.rows) / (signers * rounds),
       cpuMs: cpuMs / rounds,
       warnings: network.signers.reduce((total, node) => total + node.countWarnings(), 0),
+      refusals: await countRefusals(network),
     }
   })
 }
 
-/** Measures what one node costs once its network is connected: first without prices, and then with them. */
+async function countRefusals({ httpUrls }: Network): Promise<ReadonlyMap<string, number>> {
+  const sumMetric = await readMetrics(httpUrls)
+  const counts = REFUSAL_REASONS.map((code) => [code, sumMetric('gp_refusals_total', `code="${code}"`)] as const)
+  return new Map(counts.filter(([, count]) => count > 0))
+}
+
+/** Measures what one node costs once its network has settled: first without prices, and then with them. */
 export async function measureNodeCost(workbench: Workbench, size: NetworkSize): Promise<Measurement[]> {
   const results: NodeCost[] = []
   for (const version of workbench.versions) results.push(await runNodeCost(workbench, version, size))
@@ -142,7 +162,7 @@ async function runNodeCost(workbench: Workbench, version: Version, size: Network
   }
   return withNetworks(workbench, { ...planNetwork(version, size), getSourceOffSeconds }, async ([network]) => {
     if (network === undefined) throw new Error('the network did not start')
-    const idleFromMs = roundUp(Date.now() + WARM_UP_MS, intervalMs)
+    const idleFromMs = roundUp(Date.now() + SETTLE_MS, intervalMs)
     pricesFromMs = idleFromMs + PHASE_MS
     const idle = await measurePhase(workbench, network, idleFromMs)
 

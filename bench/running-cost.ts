@@ -5,7 +5,7 @@ import type { Measurement } from './report.ts'
 import { type Workbench, query } from './workbench.ts'
 
 /** Until then, V8 is still compiling the recurring code and shrinking the heap. */
-const SETTLE_MS = 360_000
+export const SETTLE_MS = 360_000
 /** Usage is read this long before a round starts, while the nodes are idle. */
 const BEFORE_ROUND_MS = 1_000
 const HOUR_MS = 3_600_000
