@@ -116,7 +116,7 @@ function withGeneratedRows(workbench: Workbench, version: Version, days: number)
     'return Promise.resolve([]);',
   )
   writeFileSync(path, program)
-  return { ...version, directory, command: version.command.with(-1, join(directory, 'dist/main.js')) }
+  return { ...version, directory, command: [...version.command.slice(0, -1), join(directory, 'dist/main.js')] }
 }
 
 function prependToFunction(program: string, start: RegExp, code: string): string {
