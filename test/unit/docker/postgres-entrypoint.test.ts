@@ -65,6 +65,13 @@ describe('the postgres service of Docker Compose', () => {
     assert.ok(![first['superuser'], 'a:\\b'].includes(superuser))
   })
 
+  it("takes away the guest's privileges that a restored role may have", () => {
+    assert.match(
+      SCRIPT,
+      /ALTER ROLE prices_guest (?=[^;]* NOSUPERUSER )(?=[^;]* NOCREATEROLE )[^;]*CONNECTION LIMIT \d/,
+    )
+  })
+
   it('takes a remark for no password, and says so', async (t) => {
     const { run, start } = await createService(t)
     const first = start() ?? assert.fail()

@@ -181,6 +181,20 @@ describe('the verdict on an edited table', () => {
     assert.equal(await getVerdictWith('3,3', ';;;"Cleo"'), 'matches')
   })
 
+  it('is not proven if a format shows another total', async (t) => {
+    const { bytes, list, valued } = await value(t, [
+      await writeXlsx({ sheets: [{ name: 'Shop', rows: createRows(2) }] }),
+    ])
+    const [{ rows } = assert.fail()] = (await readXlsx(bytes)).sheets
+    const column = rows[0]?.findIndex((name) => typeof name === 'string' && name.startsWith('Value')) ?? -1
+    const totalRow = ['Total', ...Array.from({ length: column - 1 }, () => null), Number(valued.total)]
+    const getVerdictWith = async (numFmt: string) => {
+      const cells = new Map([[`${rows.length},${column}`, { style: { numFmt } }]])
+      return getVerdict(await writeXlsx({ sheets: [{ name: 'Shop', rows: [...rows, totalRow], cells }] }), list)
+    }
+    assert.deepEqual([await getVerdictWith('0.00'), await getVerdictWith('"1"0.00')], ['matches', 'not proven'])
+  })
+
   it('is not proven if a format hides a proof code', async (t) => {
     const { bytes, list } = await value(t, [await writeXlsx({ sheets: [{ name: 'Shop', rows: createRows(2) }] })])
     const [{ rows } = assert.fail()] = (await readXlsx(bytes)).sheets
