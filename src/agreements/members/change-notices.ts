@@ -8,7 +8,7 @@ import { formatSignerLabel } from '../../protocol/network.ts'
 import type { Round } from '../../protocol/statement.ts'
 import { getPendingChanges, listSupporters } from './membership.ts'
 import type { NetworkAgreement } from './network-agreement.ts'
-import { describeSettingChanges, joinChangeLines } from './network-descriptions.ts'
+import { listChangedSettings } from './network-descriptions.ts'
 
 /** Describes each change that is signed but has not begun in `round`, and then each one that still needs approvals. */
 export function describeWaitingChanges(agreement: NetworkAgreement, root: TrustRoot, round: Round): readonly string[] {
@@ -24,7 +24,7 @@ function describeSignedChanges({ chain }: NetworkAgreement, root: TrustRoot, rou
     const startTime = formatUtcTime(version.firstRound * version.interval)
     const summary = summarizeChange(before, getVersionChange(version))
     const signers = [...signatures.keys()].filter((signer) => findName(before, signer) !== undefined)
-    return `The network changes at ${startTime}: ${summary}. Signed by ${formatMembers(before, signers)}.`
+    return `The network changes at ${startTime}, to ${summary}. Signed by ${formatMembers(before, signers)}.`
   })
 }
 
@@ -40,25 +40,28 @@ function describeProposedChanges(agreement: NetworkAgreement): readonly string[]
     const progress = `${formatCount(supporters.length, 'approval')} of the ${next.approvalsNeeded} that it needs`
     const localPart = supporters.includes(localSigner) ? "including this node's" : "but not this node's"
     return (
-      `A change to the network is waiting: ${summarizeChange(before, pending.change)}. ` +
+      `A change to the network is waiting. It would ${summarizeChange(before, pending.change)}. ` +
       `It has ${progress}, ${localPart}. Approved by ${formatMembers(before, supporters)}. See gossip-price members.`
     )
   })
 }
 
-/** An applicant can choose any name, so a new member appears only by its address. */
+/** Returns a phrase such as `add 0x… as "kyoto"`. An applicant can choose any name, so it is quoted, and follows the address. */
 function summarizeChange(before: NetworkChange, after: NetworkChange): string {
   const parts: string[] = []
   for (const { signer, name } of after.members) {
     const oldName = findName(before, signer)
-    if (oldName === undefined) parts.push(`add ${toChecksumAddress(signer)}`)
-    else if (oldName !== name) parts.push(`rename ${formatMembers(before, [signer])}`)
+    const quotedName = JSON.stringify(name)
+    if (oldName === undefined) parts.push(`add ${toChecksumAddress(signer)}${name && ` as ${quotedName}`}`)
+    else if (oldName !== name) parts.push(`rename ${formatMembers(before, [signer])} to ${quotedName}`)
   }
   for (const { signer } of before.members) {
     if (findName(after, signer) === undefined) parts.push(`remove ${formatMembers(before, [signer])}`)
   }
-  parts.push(...describeSettingChanges(before, after))
-  return joinChangeLines(parts)
+  for (const { noun, oldValue, newValue } of listChangedSettings(before, after)) {
+    parts.push(`change the ${noun} from ${oldValue} to ${newValue}`)
+  }
+  return parts.length === 0 ? 'keep the members and settings' : formatList(parts, parts.length)
 }
 
 function formatMembers(network: NetworkChange, signers: readonly Address[]): string {
