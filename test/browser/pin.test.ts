@@ -222,6 +222,15 @@ describe("a reader's fingerprint", { skip: WITHOUT_BROWSER }, () => {
     assert.deepEqual([snippets.includes(pin), snippets.includes(newerPin)], [true, false])
     await follow(page, 'Payments')
     assert.equal(await valueSample(page), 'good')
+
+    await follow(page, 'Check')
+    await page.locator('footer', { hasText: newerPin }).locator('#earlier-pin', { hasText: pin }).waitFor()
+    await takeScreenshot(page, 'check-earlier-pin')
+    for (const otherPin of [newerPin, WRONG_PIN]) {
+      await page.goto(`${url}check?pin=${otherPin}`)
+      await page.locator('#drop').waitFor()
+      assert.equal(await page.locator('#earlier-pin').isVisible(), false)
+    }
   })
 
   it('leaves red for changed prices and for the receipts of strangers', async (t) => {
