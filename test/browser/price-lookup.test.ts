@@ -76,6 +76,35 @@ describe('the dialog with the price at a time', { skip: WITHOUT_BROWSER }, () =>
     await waitForPrice(page, id)
   })
 
+  it('once closed, leaves Back to the previous view or page', async (t) => {
+    const world = new SampleNetwork({ nodes: 4, rounds: 6 })
+    const page = await openInUtc(t, world)
+    const dashboardUrl = page.url()
+    async function openAndClose(selector: string): Promise<void> {
+      await page.locator(selector).click()
+      await page.locator('#dialog-close').click()
+      await page.waitForURL((url) => !url.searchParams.has('at'))
+    }
+    async function goBackTo(url: string): Promise<void> {
+      await page.evaluate('history.back()')
+      await page.waitForURL(url)
+    }
+
+    await page.goto(`${dashboardUrl}livez`)
+    await page.goto(`${dashboardUrl}#network`)
+    await page.locator('nav a[data-page="price"]').click()
+    await openAndClose('#proof')
+    await openAndClose('#use')
+    await goBackTo(`${dashboardUrl}#network`)
+
+    await openAndClose('#nodes button >> nth=0')
+    await page.locator('nav a[data-page="price"]').click()
+    await goBackTo(`${dashboardUrl}#network`)
+    await page.reload()
+    await page.locator('#nodes').waitFor()
+    await goBackTo(`${dashboardUrl}livez`)
+  })
+
   it('tries again if the proposals or a proof fail to load', async (t) => {
     const world = new SampleNetwork({ nodes: 4, rounds: 6 })
     const page = await openInUtc(t, world)

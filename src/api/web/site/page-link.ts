@@ -55,13 +55,28 @@ export function buildPageUrl(changes: LinkChanges): URL {
 /** The state of an entry in the browser's history that was added for a dialog. */
 const DIALOG_ENTRY = 'dialog'
 
+/** The fragment of the current entry, if that was added for a dialog. When `popstate` fires, it still describes the entry that was left. */
+let dialogEntryHash: string | undefined
+
+export function rememberDialogEntry(): void {
+  dialogEntryHash = history.state === DIALOG_ENTRY ? location.hash : undefined
+}
+
+/** Call this on `popstate`. A link to another fragment causes that event too, and so does Forward. */
+export function hasGoneBackFromDialogEntry(): boolean {
+  const hasGoneBack = dialogEntryHash === location.hash
+  rememberDialogEntry()
+  return hasGoneBack
+}
+
 /**
  * Adds an entry to the browser's history, so that Back closes the dialog that is about to open. If the dialog is closed in another way,
- * the next dialog or view reuses that entry.
+ * the next dialog or view reuses that entry. Removing it instead would take effect later, and could undo the user's next step.
  */
 export function pushDialogEntry(): void {
   const hasEntry = history.state === DIALOG_ENTRY || parsePageLink().atMs !== undefined
   if (!hasEntry) history.pushState(DIALOG_ENTRY, '')
+  rememberDialogEntry()
 }
 
 /** Applies the changes to the page's URL, as a new entry in the browser's history. If a dialog has added the current entry, it is reused. */
@@ -71,6 +86,7 @@ export function pushLinkChanges(changes: LinkChanges): void {
   const state = url.searchParams.has('at') ? history.state : null
   if (history.state === DIALOG_ENTRY) history.replaceState(state, '', url)
   else history.pushState(null, '', url)
+  rememberDialogEntry()
 }
 
 /** Applies the changes to the page's URL, without a new entry in the browser's history. */

@@ -77,7 +77,7 @@ export function createDialog<State>(getState: () => State, onClose: () => void) 
     dialog.close()
   }
 
-  return { show, update, close }
+  return { show, update, close, isOpen: (): boolean => dialog.open }
 }
 
 async function loadNothing(): Promise<Content> {
