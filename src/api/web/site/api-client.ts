@@ -21,15 +21,19 @@ export async function fetchJson<T>(path: string, maxAttempts = DEFAULT_MAX_ATTEM
       // The node allows some responses to be cached for a minute, but the page needs current data.
       cache: 'no-cache',
       signal: AbortSignal.timeout(TIMEOUT_MS),
-    }).catch((cause: unknown) => {
-      throw new Error('the node is not responding', { cause })
-    })
-    if (response.ok) return (await response.json()) as T
+    }).catch(throwUnreadable)
+    if (response.ok) return (await response.json().catch(throwUnreadable)) as T
 
     const isOverloaded = response.status === 429 || response.status === 503
     if (!isOverloaded || attempt >= maxAttempts) throw await readError(response)
     await new Promise((resolve) => setTimeout(resolve, getRetryDelayMs(response)))
   }
+}
+
+/** Replaces the browser's message, such as "signal timed out". */
+function throwUnreadable(cause: unknown): never {
+  const message = cause instanceof SyntaxError ? "the node's response is not JSON" : 'the node is not responding'
+  throw new Error(message, { cause })
 }
 
 async function readError(response: Response): Promise<Error> {

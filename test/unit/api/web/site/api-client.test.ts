@@ -27,6 +27,13 @@ describe('a request to the node', () => {
     await assert.rejects(fetchJson('/v1/prices?x=1'), { message: 'The detail.' })
   })
 
+  it("fails with our own message if the body times out, or isn't JSON", async (t) => {
+    const cause = new DOMException('signal timed out', 'TimeoutError')
+    mockResponses(t, [new Response(new ReadableStream({ pull: (body) => body.error(cause) })), new Response('<html>')])
+    await assert.rejects(fetchJson('/v1/prices'), { name: 'Error', cause })
+    await assert.rejects(fetchJson('/v1/prices'), { name: 'Error', message: /not JSON/ })
+  })
+
   it('fails with the HTTP status when the response is not a problem document', async (t) => {
     mockResponses(t, [new Response('<html>', { status: 502 })])
     await assert.rejects(fetchJson('/v1/prices'), { message: 'the node responded with HTTP 502' })
