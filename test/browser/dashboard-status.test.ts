@@ -63,7 +63,7 @@ describe('what the dashboard says about the network', { skip: WITHOUT_BROWSER },
     const sentTime = formatApiTime(world.newest * INTERVAL_MS - 1)
     const nodes = world.members.map((member) => Object.assign(world.getNode(member), { sentTime }))
     const applicant = toChecksumAddress(world.members[4]?.address ?? assert.fail())
-    const message = `The network changes at ${startTime}: add ${applicant}. Signed by ${signers[0]} "oslo".`
+    const message = `The network changes at ${startTime}, to add ${applicant}. Signed by ${signers[0]} "oslo".`
     world.described = {
       signers,
       nodes,
@@ -78,7 +78,7 @@ describe('what the dashboard says about the network', { skip: WITHOUT_BROWSER },
     })
     assert.match(
       await page.locator('#waiting-changes').innerText(),
-      new RegExp(`at [^T]*\\d:\\d\\d.*: add ${applicant}. Signed by .oslo`),
+      new RegExp(`at [^T]*\\d:\\d\\d.*, to add ${applicant}. Signed by .oslo`),
     )
     assert.match(await page.locator('#waiting-changes').innerText(), /\nA change/)
     await takeScreenshot(page, 'waiting-changes')
@@ -156,6 +156,15 @@ describe('what the dashboard says about the network', { skip: WITHOUT_BROWSER },
     const { page } = await openDashboard(t, { browser: await openBrowser(), world })
     await page.locator('#summary', { hasText: '4 of 4 nodes online' }).waitFor()
     assert.doesNotMatch(await page.locator('#network').innerText(), /signer/i)
+  })
+
+  it("doesn't call a signer offline on a bootstrap node, which only knows its own connections", async (t) => {
+    const world = new SampleNetwork({ nodes: 4, rounds: 0, role: 'bootstrap' })
+    world.stop(world.members.slice(0, 1), { rounds: 0 })
+    const { page } = await openDashboard(t, { browser: await openBrowser(), world })
+    await page.locator('#nodes').getByText('not connected to this node').waitFor()
+    assert.doesNotMatch((await page.locator('#network').textContent()) ?? '', /offline/)
+    await takeScreenshot(page, 'bootstrap-not-connected')
   })
 
   it('keeps the whole header on the screen of a phone with large text', async (t) => {

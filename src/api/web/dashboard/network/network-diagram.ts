@@ -1,5 +1,5 @@
 import { type Content, svg } from '../../site/ui/dom.ts'
-import { type SignerNames, shortenHex, shortenPeerId, truncateName } from '../../site/ui/format.ts'
+import { shortenHex, shortenPeerId, truncateName } from '../../site/ui/format.ts'
 import type { PageState } from '../state/page-state.ts'
 import {
   CIRCLE_RADIUS,
@@ -11,7 +11,7 @@ import {
   layOutNodes,
   selectLabeledNodes,
 } from './diagram-layout.ts'
-import { CONDITION_LABELS, getNodeCondition, isUpToDate } from './node-condition.ts'
+import { CONDITION_LABELS, getNodeCondition, isUpToDate, toShownCondition } from './node-condition.ts'
 
 // All lengths are in units of the SVG view box.
 
@@ -51,7 +51,7 @@ export function drawNetworkDiagram(state: PageState, summary: string, openNode: 
 
   const nodeGroups = nodes.map((node) => {
     const attributes = { class: getNodeClasses(node), 'data-key': node.key, onclick: () => openNode(node.key) }
-    const label = labeledNodes.includes(node) && drawLabel(node, state.network?.names)
+    const label = labeledNodes.includes(node) && drawLabel(node, state)
     return svg('g', attributes, drawNodeShapes(node, nodeRadius), label)
   })
   const attributes = {
@@ -164,12 +164,12 @@ function drawNodeShapes({ node, bootstrap, x, y, isSelf }: PlacedNode, radius: n
 }
 
 /** Draws a node's name, with details on a second line. The label is on the side of the node that faces away from the center. */
-function drawLabel(placed: PlacedNode, names: SignerNames = {}): SVGElement {
+function drawLabel(placed: PlacedNode, state: PageState): SVGElement {
   const { node, key, x, y, cos, sin } = placed
-  const signerName = node && names[node.signer]
+  const signerName = node && state.network?.names[node.signer]
   const shortId = node === undefined ? shortenPeerId(key) : shortenHex(node.signer)
   const name = signerName === undefined ? shortId : truncateName(signerName, MAX_NAME_LENGTH)
-  const detail = formatLabelDetail(placed)
+  const detail = formatLabelDetail(placed, state)
 
   const lineCount = detail === '' ? 1 : 2
   const halfHeight = (lineCount * LINE_HEIGHT) / 2
@@ -192,14 +192,14 @@ function getTextAnchor(cos: number): 'start' | 'middle' | 'end' {
 }
 
 /** Lists how a node differs from a healthy signer, for example `observer, lagging`. */
-function formatLabelDetail({ node, bootstrap, isSelf }: PlacedNode): string {
+function formatLabelDetail({ node, bootstrap, isSelf }: PlacedNode, state: PageState): string {
   const details: string[] = []
   if (isSelf) details.push('this node')
   else if (node?.listed === false) details.push('observer')
 
   if (node !== undefined) {
     const condition = getNodeCondition(node)
-    if (!isUpToDate(condition)) details.push(CONDITION_LABELS[condition])
+    if (!isUpToDate(condition)) details.push(CONDITION_LABELS[toShownCondition(condition, state)])
   } else if (bootstrap !== undefined) {
     details.push('bootstrap')
     if (bootstrap === 'gone') details.push(CONDITION_LABELS.gone)

@@ -23,6 +23,17 @@ export const CONDITION_LABELS: Readonly<Record<NodeCondition, string>> = {
   unknown: 'not seen yet',
 }
 
+/** A bootstrap node may hear only from the nodes that are connected to it, so it can't tell whether the others are running. */
+export function toShownCondition(condition: NodeCondition, { network }: PageState): NodeCondition {
+  return network?.role === 'bootstrap' && !isOnline(condition) ? 'unconnected' : condition
+}
+
+/** Returns a condition's label for a table or a dialog, which have room for a longer one. */
+export function getConditionLabel(condition: NodeCondition, state: PageState): string {
+  const shown = toShownCondition(condition, state)
+  return shown === 'unconnected' ? 'not connected to this node' : CONDITION_LABELS[shown]
+}
+
 /** This is shown instead of "online" for a signer that has not signed for several rounds. */
 export const NOT_SIGNING_LABEL = 'not signing'
 
@@ -50,8 +61,8 @@ export function isOnline(condition: NodeCondition): boolean {
 }
 
 /** Returns the label of a node's condition, followed by the reason if the node is lagging. */
-export function describeCondition(node: SeenNode): string {
-  const label = CONDITION_LABELS[getNodeCondition(node)]
+export function describeCondition(node: SeenNode, state: PageState): string {
+  const label = getConditionLabel(getNodeCondition(node), state)
   if (node.behindBecause === null) return label
   return `${label} (${node.behindBecause.replace(/\.$/, '')})`
 }
@@ -130,7 +141,7 @@ export function formatPeerName(peerId: string, state: PageState): string {
 export function summarizePeer(peerId: string, state: PageState): string {
   const node = findNodeByPeerId(peerId, state)
   let subject = formatPeerName(peerId, state)
-  if (node !== undefined) subject += `, ${describeCondition(node)}`
+  if (node !== undefined) subject += `, ${describeCondition(node, state)}`
   else if (getBootstrapState(peerId, state) === undefined) subject += ', no status'
 
   const peerNames = listConnectedPeers(peerId, state.network?.links).map((peer) => formatPeerName(peer, state))

@@ -49,7 +49,7 @@ export function getNodeFacts({ node, receivedAtMs }: NodeSnapshot, state: PageSt
   const { signer, connection, uptimeMs, clockOffsetMs, outbox: unwrittenRowCount, lastCommittedTime, peers } = node
   const isSelf = signer === network?.self
   const elapsedMs = nowMs - receivedAtMs
-  const condition = state.connection === 'lost' ? OUTDATED_LABEL : describeCondition(node)
+  const condition = state.connection === 'lost' ? OUTDATED_LABEL : describeCondition(node, state)
   // `listed` is true if the node's address is on the network's list of signers.
   const signerLabel = node.listed ? signer : `${signer} (an observer, not one of the signers)`
   return {

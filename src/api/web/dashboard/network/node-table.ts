@@ -7,15 +7,16 @@ import { compareByName } from '../signers/signer-order.ts'
 import { getSignerAvailability, isNotSigning } from '../signers/signer-status.ts'
 import type { BootstrapNode, NodeSnapshot, PageState } from '../state/page-state.ts'
 import {
-  CONDITION_LABELS,
   NOT_SIGNING_LABEL,
   type NodeCondition,
   OUTDATED_LABEL,
   describeCondition,
+  getConditionLabel,
   getNodeCondition,
   getSignerNoun,
   isUpToDate,
   listConnectedPeers,
+  toShownCondition,
 } from './node-condition.ts'
 
 /** The placeholder for a value that is unknown or doesn't apply. */
@@ -33,7 +34,7 @@ export function drawNodeTable(state: PageState, network: Network, openNode: Open
   const nodeRows = addresses.map((address) => {
     const snapshot = state.nodes.get(address)
     const signerCondition = conditions.get(address)
-    if (snapshot === undefined) return toRowWithoutStatus(address, signerCondition ?? 'unknown', network)
+    if (snapshot === undefined) return toRowWithoutStatus(address, signerCondition ?? 'unknown', state)
     return toNodeRow(snapshot, signerCondition ?? getNodeCondition(snapshot.node), state, openNode)
   })
   const rows = [
@@ -63,8 +64,8 @@ function toOutdatedRow({ key, cells: [name, role] }: HtmlRow): HtmlRow {
 }
 
 /** The row of a signer from which no status message has arrived, so that there are no details to show. */
-function toRowWithoutStatus(signer: string, condition: NodeCondition, { names }: Network): HtmlRow {
-  const cells = [createSignerCell(signer, names), 'signer', CONDITION_LABELS[condition], '']
+function toRowWithoutStatus(signer: string, condition: NodeCondition, state: PageState): HtmlRow {
+  const cells = [createSignerCell(signer, state.network?.names), 'signer', getConditionLabel(condition, state), '']
   return { key: signer, cells, state: condition }
 }
 
@@ -77,9 +78,9 @@ function toNodeRow(snapshot: NodeSnapshot, condition: NodeCondition, state: Page
   let role = node.listed ? getSignerNoun(state) : 'observer'
   if (node.signer === state.network?.self) role = 'this node'
 
-  let status = CONDITION_LABELS[condition]
-  let detailedStatus = describeCondition(node)
-  let rowState = condition
+  let status = getConditionLabel(condition, state)
+  let detailedStatus = describeCondition(node, state)
+  let rowState = toShownCondition(condition, state)
   if (isUpToDate(condition) && isNotSigning(state, node.signer)) {
     status = NOT_SIGNING_LABEL
     detailedStatus = NOT_SIGNING_LABEL
