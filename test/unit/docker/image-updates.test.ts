@@ -8,7 +8,7 @@ const findAll = (path: string, pattern: RegExp): string[] =>
 
 describe('updates of container images', () => {
   it('are pulled before the documented upgrade builds anything', () => {
-    const command = new Document('docs/docker-compose.md').getBlock('After resolving a conflict')
+    const command = new Document('docs/docker-compose.md').getBlock('These commands check `.env`')
     const beforeBuild = command.slice(0, command.indexOf('docker compose build'))
     assert.match(beforeBuild, /docker compose pull postgres/)
     for (const image of findAll('Dockerfile', /(?<=^FROM )\S+/gm))

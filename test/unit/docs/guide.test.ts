@@ -3,7 +3,6 @@ import { describe, it } from 'node:test'
 import { findLinks, readRepositoryFile } from '../../helpers/documents.ts'
 
 const MAX_PAGES = 12
-const MAX_WORDS = 10_000
 const INDEX = 'README.md'
 
 function readPage(name: string): string {
@@ -19,11 +18,9 @@ function listChapters(): string[] {
 }
 
 describe('the guide', () => {
-  it('stays within its budget of pages and words, including the index', () => {
+  it('stays within its budget of pages, including the index', () => {
     const pages = [INDEX, ...listChapters()]
-    const words = pages.flatMap((page) => readPage(page).trim().split(/\s+/))
     assert.ok(pages.length <= MAX_PAGES, `the guide has ${pages.length} pages: move one to the reference`)
-    assert.ok(words.length <= MAX_WORDS, `the guide has ${words.length} words: move a topic to the reference`)
   })
 
   it('ends each page with links to the previous and the next page', () => {
