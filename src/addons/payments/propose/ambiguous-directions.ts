@@ -1,6 +1,6 @@
 import { WORDS, findDirection, normalizeText } from '../cells/vocabulary.ts'
 import { formatRowNumbers } from '../files/grid.ts'
-import { type MappingDraft, type Question, getSheetPrefix, quoteArgument } from '../mapping/questions.ts'
+import { type MappingDraft, type Question, getSheetPrefix } from '../mapping/questions.ts'
 import type { Leg, Row } from '../mapping/read-rows.ts'
 import { formatRowKey } from '../mapping/row-overrides.ts'
 import { type TypeDraft, filterRows, findRows, findRowsTreatedAs, isNegative, nameValue } from './type-draft.ts'
@@ -49,10 +49,7 @@ function findRowsWithClearType(columns: readonly TypeDraft[], direction: 'in' | 
   return findRows(typeColumns, (value, column) => findDirection(value) === direction && !isAmbiguous(value, column))
 }
 
-/**
- * Returns a question about each row whose direction comes from an ambiguous word next to the amount, as in `refund 0.1 ETH`.
- * If a saved mapping counts as the answer, it adds a caution instead.
- */
+/** Returns a question about each row whose direction comes from an ambiguous word next to the amount, as in `refund 0.1 ETH`. */
 export function questionAmbiguousAmounts(
   columns: readonly TypeDraft[],
   rows: readonly Row[],
@@ -61,31 +58,14 @@ export function questionAmbiguousAmounts(
   // The question about a row's type settles its direction too.
   const decidedRows = findRowsTreatedAs(columns, 'skip', 'in', 'out', null)
   const openRows = rows.filter((row) => !decidedRows.has(row) && !isNegative(row) && row.override?.amount === undefined)
-  const isAnswered = acceptsWordsInAmounts(draft)
   return openRows.flatMap((row) => {
     const leg = row.legs[0] as Leg
     const word = WORDS.ambiguous.find(normalizeText(row.cells[leg.source.column.index]))
     if (word === undefined || leg.source.direction !== undefined) return []
 
-    const finding = `"${leg.source.column.name}" says "${word}" in row ${row.index + 1}`
-    const key = formatRowKey(row.index, draft)
-    if (!isAnswered)
-      return { option: 'row', text: `${finding}, which can mean received or sent`, answers: createAnswers(key) }
-
-    const [assumed, other] = leg.isOutgoing ? ['sent', 'in'] : ['received', 'out']
-    const answer = quoteArgument(`${key}=${other}`)
-    draft.cautions.push(`${finding}, which was taken as ${assumed} (--row ${answer} changes that)`)
-    return []
+    const text = `"${leg.source.column.name}" says "${word}" in row ${row.index + 1}, which can mean received or sent`
+    return { option: 'row', text, answers: createAnswers(formatRowKey(row.index, draft)), isAboutThisFile: true }
   })
-}
-
-/**
- * Before release 2.0, such a word raised no question, so a mapping stored no answer, and has to give the same total. A mapping
- * that mentions such a row, with or without an answer, is not meant to accept the word's usual direction.
- */
-function acceptsWordsInAmounts({ origin, preset }: MappingDraft): boolean {
-  const mentionsSuchRow = preset?.rows.some(({ content }) => WORDS.ambiguous.test(normalizeText(content)))
-  return origin === 'mapping file' && mentionsSuchRow !== true
 }
 
 /** @param key - what the option's entry has before its equals sign */

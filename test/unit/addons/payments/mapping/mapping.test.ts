@@ -130,19 +130,8 @@ describe('an ambiguous word', () => {
 
   const refund = 'Time,ETH\n@1,2\n@2,refund 0.1 ETH'
 
-  it('next to an amount keeps its usual direction with a mapping that has no answers, like those of release 1.19', async () => {
-    const mapping = await saveMapping('Time,ETH\n@1,2')
-    assert.equal(await readOutcomes(refund, { mapping }), '2, -0.1')
-    const [file] = await readTable(refund, { mapping })
-    assert.match(file?.sheets[0]?.cautions.join() ?? '', /--row 3=in/)
-  })
-
-  it('next to an amount still causes a question if the mapping left it open, or answered it for another row', async () => {
-    const { partialMapping } = await readTable(refund).then(
-      () => assert.fail(),
-      (error: QuestionError) => error,
-    )
-    assert.equal((await readQuestions(refund, { mapping: partialMapping ?? '' }))[0]?.option, 'row')
+  it('next to an amount causes a question with any mapping that has no answer for its row', async () => {
+    assert.equal((await readQuestions(refund, { mapping: await saveMapping('Time,ETH\n@1,2') }))[0]?.option, 'row')
 
     const mapping = await saveMapping(refund, { row: ['3=in'] })
     assert.equal(await readOutcomes(refund, { mapping }), '2, 0.1')
