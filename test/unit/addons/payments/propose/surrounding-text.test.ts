@@ -52,7 +52,8 @@ describe('the text around the rows', () => {
       const table = `Date;ETH;Status\n@1;1;paid\n@2;2;annulé\n${row}`
       assert.match((await listShownText(table)).join(), /^footnotes ".*annulé/, row)
     }
-    assert.equal(await readOutcomes('Date;Amount;Coin\n@1;1;ETH\n@2;0;ETH'), '1, no-amount')
+    assert.equal(await readOutcomes('Date;Amount;Coin\n@1;1;ETH\n@2;0;XYZ'), '1, no-amount')
+    assert.equal(await readOutcomes('Date;ETH\n@1;1\n@2;2\nTotal;=SUM(B2, B3)'), '1, 2, no-payment')
   })
 
   it('is shown again next month', async () => {
