@@ -3,11 +3,13 @@
 import { DatabaseError } from 'pg'
 import { connectDatabase } from '../../../db/connection/connection.ts'
 import { toUnavailableError } from '../../../db/connection/database-errors.ts'
+import { SQL_STATE } from '../../../db/connection/sql-state.ts'
 import type { LeftOutGroup } from '../../../db/merge/left-out.ts'
 import { type MergeOptions, type MergeProgress, type MergeResult, mergeRows } from '../../../db/merge/merge-rows.ts'
 import { type HistoryTable, type RowBatch, isPriceTable } from '../../../db/dump/row-batch.ts'
 import { requireFullPackage } from '../../../db/schema/installation.ts'
 import { migrate } from '../../../db/schema/migrations.ts'
+import { getErrorCode } from '../../../lib/errors.ts'
 import type { Logger } from '../../../lib/logger.ts'
 import { formatCount, formatList } from '../../../lib/text.ts'
 import { CommandError } from '../../errors.ts'
@@ -45,6 +47,9 @@ export async function runMerge(
   client.once('error', (error) => (connectionError = error))
   return await mergeRows(client, source, options).catch((error: unknown) => {
     const cause = error instanceof DatabaseError ? error : connectionError
+    if (getErrorCode(cause) === SQL_STATE.idleInTransactionTimeout) {
+      throw new CommandError('Postgres ended the merge, because it had paused while it held locks: run it again')
+    }
     throw cause === undefined ? error : toUnavailableError(cause, url)
   })
 }

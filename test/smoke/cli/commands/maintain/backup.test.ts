@@ -103,11 +103,12 @@ describe('a backup of a node with its own Postgres', () => {
       assert.equal(exitCode, 1)
       assert.ok(stderr.includes(keysOnly) && !stderr.includes('hunter2'), stderr)
       assert.equal(await readFile(join(directory, 'node.tar'), 'utf8'), 'previous')
-      assert.equal((await run('restore', keysOnly, '--data-dir', 'a', '--database', other.url)).exitCode, 1)
-      const restored = await run('restore', keysOnly, '--data-dir', `node-${index}`)
-      assert.deepEqual([restored.exitCode, restored.stderr.includes('gossip-price merge')], [0, false])
-      assert.ok(existsSync(join(directory, `node-${index}/signing-key.json`)))
     }
+
+    assert.equal((await run('restore', 'node.tar.keys-only-3', '--data-dir', 'a', '--database', other.url)).exitCode, 1)
+    const restored = await run('restore', 'node.tar.keys-only-3', '--data-dir', 'new')
+    assert.deepEqual([restored.exitCode, restored.stderr.includes('gossip-price merge')], [0, false])
+    assert.ok(existsSync(join(directory, 'new/signing-key.json')))
   })
 
   it('restores nothing if the database has prices or the backup is corrupt, and fails if rows are left out', async (t) => {

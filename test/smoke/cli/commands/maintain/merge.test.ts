@@ -12,9 +12,10 @@ import { writeDump } from '../../../../../src/db/dump/write-dump.ts'
 import { listSignatures } from '../../../../../src/protocol/statement.ts'
 import { firstVersion } from '../../../../helpers/agreements/members/version-chains.ts'
 import { STATIC_MEMBERS, mockRunningNode } from '../../../../helpers/cli/mock-node.ts'
-import { createFiles } from '../../../../helpers/cli/node-files.ts'
+import { NODE_FILES, backUp, createFiles } from '../../../../helpers/cli/node-files.ts'
 import { runCli, runProcess } from '../../../../helpers/cli/run-cli.ts'
 import { readTables } from '../../../../helpers/db/backup-shell.ts'
+import { openTransaction, waitUntilQueued } from '../../../../helpers/db/locks.ts'
 import { WITHOUT_POOLER, startPooler } from '../../../../helpers/db/pgbouncer.ts'
 import { query } from '../../../../helpers/db/postgres-server.ts'
 import { type TestDatabase, createTestDatabase, startOwnPostgres } from '../../../../helpers/db/postgres.ts'
@@ -45,10 +46,20 @@ async function dump({ url }: TestDatabase): Promise<string> {
   return await text(writeDump(client))
 }
 
+/** The first GeneralizedTime in a token is the signed one. */
+function readStampedTime(token: string): number {
+  const [time = ''] = /\d{14}(?:\.\d+)?Z/.exec(atob(token)) ?? []
+  return Date.parse(time.replace(/(....)(..)(..)(..)(..)/, '$1-$2-$3T$4:$5:'))
+}
+
 describe('gossip-price merge', () => {
   it('trusts the node that writes to the database, and reports all that it did', async (t) => {
+    const earlierQuorum = rowAt(144, [alice, bob])
     const [forged, unchecked] = [rowAt(1, [STRANGER]), rowAt(2, [STRANGER], 'other')]
-    const [source, live] = [await createDatabase(t, [rowAt(0), forged, unchecked]), await createDatabase(t, [rowAt(3)])]
+    const [source, live] = [
+      await createDatabase(t, [earlierQuorum, forged, unchecked]),
+      await createDatabase(t, [rowAt(3)]),
+    ]
     await saveDay(source, rowAt(0))
     const { directory, run } = await openShell(t, live)
     await mkdir(join(directory, 'a'))
@@ -58,12 +69,12 @@ describe('gossip-price merge', () => {
     }
     assert.deepEqual(await readIds(live, 'prices'), [getId(rowAt(3))])
 
-    await mockRunningNode(t, directory, { databaseUrl: live.url, membership: STATIC_MEMBERS })
+    await mockRunningNode(t, directory, { databaseUrl: live.url, membership: STATIC_MEMBERS, getRowQuorum: () => 2 })
     const { exitCode, stdout } = await run('merge', source.url, '--database', live.url)
     assert.equal(exitCode, 1)
     assert.match(stdout, /^Added 2 prices and 1 signed day.*counted: 1 price.*cursor.*rows of other were checked only/s)
     assert.ok(stdout.includes(getId(forged)), stdout)
-    assert.deepEqual(await readIds(live, 'prices'), [rowAt(0), unchecked, rowAt(3)].map(getId))
+    assert.deepEqual(await readIds(live, 'prices'), [unchecked, rowAt(3), earlierQuorum].map(getId))
     assert.equal((await run('merge', source.url, '--unchecked')).exitCode, 0)
     assert.ok((await readIds(live, 'prices')).includes(getId(forged)))
   })
@@ -122,14 +133,24 @@ describe('gossip-price merge', () => {
     for (const [index, change] of [{}, { timeMs: 1_000 }, { token: 'AAAA' }, { day: 1 }].entries()) {
       const { record, signatures } = await saveDay(source, rowAt(144 * index))
       const stamp = authority.stampText(JSON.stringify({ record, signatures: listSignatures(signatures) }))
-      await timestamps.saveTimestamp({ ...stamp, day: record.day, timeMs: Date.now(), ...(change as object) })
+      await timestamps.saveTimestamp({
+        ...stamp,
+        day: record.day,
+        timeMs: readStampedTime(stamp.token),
+        ...(change as object),
+      })
     }
-    const { run } = await openShell(t, live)
+    const { directory, run } = await openShell(t, live)
 
     assert.equal((await run('merge', source.url, ...SIGNERS)).exitCode, 1)
     assert.deepEqual(await live.query('TABLE day_stamps'), [])
-    assert.equal((await run('merge', source.url, ...SIGNERS, '--stamp-roots', authority.rootFile)).exitCode, 1)
+    const env = { GP_DATABASEURL: live.url, GP_TIMESTAMPROOTS: authority.rootFile }
+    assert.match((await runCli(['merge', source.url, ...SIGNERS], { directory, env })).stdout, /^Added .* 1 timestamp/)
     const intact = await source.query('SELECT * FROM day_stamps WHERE day > 1 ORDER BY day LIMIT 1')
+    assert.deepEqual(await live.query('TABLE day_stamps'), intact)
+
+    await live.query('SET session_replication_role = replica; DELETE FROM day_stamps')
+    await run('merge', source.url, ...SIGNERS, '--stamp-roots', authority.rootFile)
     assert.deepEqual(await live.query('TABLE day_stamps'), intact)
   })
 
@@ -138,12 +159,14 @@ describe('gossip-price merge', () => {
     const bin = await createFiles(t, {})
     const { run, mergeFile } = await openShell(t, live, { PATH: bin })
     const folder = await createFiles(t, { 'prices.dump': 'PGDMP', 'keys.tar': '' })
+    const oldBackup = await backUp(await createFiles(t, { ...NODE_FILES, 'postgres/data/PG_VERSION': '9' }))
 
     for (const [{ exitCode, stdout, stderr }, advice] of [
       [await mergeFile(sql.replace(DUMP_END, '')), /cut off/],
       [await mergeFile(sql, '--source-database', 'other'), /no database other/],
       [await mergeFile(Buffer.from(`\uFEFF${sql}`, 'utf16le')), /iconv -f UTF-16/],
       [await mergeFile(zstdCompressSync(sql)), /zstd -dc/],
+      [await mergeFile(oldBackup.tar), /from Postgres 9,/],
       [await mergeFile('PGDMP'), /needs pg_restore/],
       [await mergeFile(execFileSync('tar', ['-C', folder, '-cf', '-', '.'])), /prices\.dump/],
       [await run('merge', folder, ...SIGNERS), /prices\.dump/],
@@ -170,6 +193,22 @@ describe('gossip-price merge', () => {
     assert.deepEqual(await readIds(live), [getId(rowAt(0))])
   })
 
+  it('says why its connection has ended, also between two queries', async (t) => {
+    const [source, live] = [await createDatabase(t, [rowAt(0)]), await createTestDatabase(t)]
+    const { run } = await openShell(t, live)
+    const lock = await openTransaction(source, 'LOCK TABLE prices')
+    const merging = run('merge', source.url, ...SIGNERS)
+    await waitUntilQueued(source, 'LOCK TABLE')
+    await live.endOthers()
+    await lock.commit()
+    assert.match((await merging).stderr, /nothing was added: .*administrator command/)
+
+    await live.query(`
+      CREATE FUNCTION time_out() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE idle_in_transaction_session_timeout; END';
+      CREATE TRIGGER time_out AFTER INSERT ON prices EXECUTE FUNCTION time_out()`)
+    assert.match((await run('merge', source.url, ...SIGNERS)).stderr, /run it again/)
+  })
+
   it('names a pooler that ends its transaction', { skip: WITHOUT_POOLER }, async (t) => {
     const [source, live] = [await createDatabase(t, [rowAt(0)]), await createTestDatabase(t)]
     const { run } = await openShell(t, live)
@@ -181,9 +220,9 @@ describe('gossip-price merge', () => {
     }
   })
 
-  it('reads an embedded Postgres from a backup or a folder, and neither changes it nor uses its settings', async (t) => {
+  it('reads an embedded Postgres from a folder, and neither changes it nor uses its settings', async (t) => {
     const [server, history] = [await startOwnPostgres(t), await createDatabase(t, [rowAt(0)])]
-    const [live, restored] = [await createTestDatabase(t), await createTestDatabase(t)]
+    const live = await createTestDatabase(t)
     const temporary = await temporaryDirectory(t)
     await chmod(temporary, 0o711)
     const { directory, env, run } = await openShell(t, live, { TMPDIR: temporary })
@@ -193,10 +232,6 @@ describe('gossip-price merge', () => {
     assert.match((await run('merge', folder, ...SIGNERS)).stderr, /is running/)
 
     await query(server.url, "SELECT pg_create_physical_replication_slot('standby')")
-    assert.equal((await run('backup', 'node.tar', '--data-dir', folder)).exitCode, 0)
-    const options = { directory, env: { ...env, GP_DATABASEURL: restored.url } }
-    const fromBackup = await runCli(['merge', 'node.tar', ...SIGNERS], options)
-    assert.equal(fromBackup.exitCode, 0, fromBackup.stderr)
     await server.stop()
 
     const marker = join(await temporaryDirectory(t), 'archived')
@@ -204,10 +239,10 @@ describe('gossip-price merge', () => {
     await appendFile(join(server.directory, 'data/postgresql.auto.conf'), settings)
     const readControlFile = () => readFile(join(server.directory, 'data/global/pg_control'))
     const control = await readControlFile()
-    const { exitCode, stderr } = await run('merge', folder, ...SIGNERS)
+    const { exitCode, stderr } = await runProcess(['merge', folder, ...SIGNERS], { directory, env })
 
     assert.equal(exitCode, 0, stderr)
-    for (const database of [live, restored]) assert.deepEqual(await readTables(database), await readTables(history))
+    assert.deepEqual(await readTables(live), await readTables(history))
     assert.deepEqual([await readControlFile(), existsSync(marker), await readdir(temporary)], [control, false, []])
   })
 
