@@ -74,9 +74,10 @@ it('a node passes a password from its environment on to commands', (t) => {
   assert.deepEqual(settings, { user: 'u', password, host: 'h', port: '1', dbname: 'db' })
 })
 
+const inline = (query: string) => parseConnectionString(inlinePgVariables(`postgres://h/db?${query}`))
+
 it("a node passes on its files' full paths, because cron runs commands in another directory", (t) => {
   t.mock.property(process, 'env', { PGSSLKEY: 'key' })
-  const inline = (query: string) => parseConnectionString(inlinePgVariables(`postgres://h/db?${query}`))
   const { passfile, sslrootcert, sslcert, sslkey } = inline('passfile=system&sslrootcert=ca.pem&sslcert=/cert')
   assert.deepEqual(
     [passfile, sslrootcert, sslcert, sslkey],
