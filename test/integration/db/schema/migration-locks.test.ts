@@ -97,19 +97,19 @@ describe('an upgrade under readers', () => {
 describe('an upgrade from release 1.5 under readers that never commit', () => {
   const MIGRATIONS_OF_1_5 = 18
 
-  it("doesn't wait for a reader of prices", async (t) => {
+  it("doesn't wait for a reader of a table that it leaves alone", async (t) => {
     const database = await createOldDatabase(t, MIGRATIONS_OF_1_5)
     await database.query(`INSERT INTO networks VALUES ('test-network', 600)`)
-    await startReading(database, 'prices')
+    await startReading(database, 'networks')
     const logger = new RecordingLogger()
     assert.ok((await migrate({ logger }, database)).includes('0019_readers'))
     assert.deepEqual(logger.at('warn'), [])
   })
 
-  for (const relation of ['current_price', 'price_finality', 'daily_prices_scaled']) {
-    it(`names the reader of ${relation} and not an older reader of a table, and closes neither`, async (t) => {
+  for (const relation of ['current_price', 'price_finality', 'daily_prices_scaled', 'prices']) {
+    it(`names the reader of ${relation} and not an older reader of another table, and closes neither`, async (t) => {
       const database = await createOldDatabase(t, MIGRATIONS_OF_1_5)
-      const tableReader = await startReading(database, 'prices')
+      const tableReader = await startReading(database, 'networks')
       const viewReader = await startReading(database, relation)
       const logger = new RecordingLogger()
       const migrating = migrate({ logger }, database)
