@@ -47,7 +47,7 @@ async function setUp(t: TestContext, pairs: readonly string[], { isMock = false 
     /** Each version of a network has its own settings object. */
     changePairs: (newPairs: readonly string[]) => void (current = { ...current, pairs: newPairs }),
     /** Fetches the prices every 30 minutes, and returns the pairs that the last response refuses. */
-    async run(rounds: number, movingPairs: readonly string[] = []): Promise<string[]> {
+    run: async (rounds: number, movingPairs: readonly string[] = []): Promise<string[]> => {
       let refused: string[] = []
       for (let round = 0; round < rounds; round++) {
         for (const pair of movingPairs) coinbase.setPrice(pair, `3000.${++moves}1`)
@@ -57,13 +57,13 @@ async function setUp(t: TestContext, pairs: readonly string[], { isMock = false 
       }
       return refused
     },
-    restart(): void {
+    restart: (): void => {
       disk.close()
       disk = new NodeDisk({ clock, logger }, { directory })
       source = createSource()
     },
     /** Restarts with a file on which this SQL has run, and which is not repaired. */
-    restartAfter(sql: string): SqliteDatabase {
+    restartAfter: (sql: string): SqliteDatabase => {
       disk.close()
       const database = new SqliteDatabase(disk.file)
       t.after(() => database.close())
