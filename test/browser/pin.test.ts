@@ -220,6 +220,7 @@ describe("a reader's fingerprint", { skip: WITHOUT_BROWSER }, () => {
     await assertPrices(page, 'valid')
     const snippets = await readSnippets(page)
     assert.deepEqual([snippets.includes(pin), snippets.includes(newerPin)], [true, false])
+    assert.ok(snippets.includes(`PIN=${pin}`))
     await follow(page, 'Payments')
     assert.equal(await valueSample(page), 'good')
 
