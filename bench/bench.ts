@@ -13,7 +13,7 @@ import { HOSTILE_MESSAGES } from './hostile-messages.ts'
 import { measureInputs } from './input-cost.ts'
 import { measureLargeDays } from './large-days.ts'
 import { measureLatestReaders } from './latest-readers.ts'
-import { measureColdStart, measureNodeCost } from './many-signers.ts'
+import { measureColdStart, measureNodeCost, measureSettledCost } from './many-signers.ts'
 import { withNetworks } from './network.ts'
 import { prepareVersion } from './node-process.ts'
 import { measureOldNetwork } from './old-network.ts'
@@ -53,6 +53,14 @@ function createCostSection(signers: number): Section {
     description: `CPU time, traffic and disk usage of one node among ${signers} connected signers`,
     optional: true,
     measure: (workbench) => measureNodeCost(workbench, { signers, intervalSeconds }),
+  }
+}
+
+function createSettledSection(signers: number): Section {
+  return {
+    description: `CPU time and traffic between rounds, among ${signers} settled signers (takes 8 minutes)`,
+    optional: true,
+    measure: (workbench) => measureSettledCost(workbench, signers),
   }
 }
 
@@ -114,6 +122,7 @@ const SECTIONS: Readonly<Record<string, Section>> = {
       measurePrices(workbench, { signers: 4, pairs: 50, targetCpuMs: 10, targetLatencyMs: 1_000 }),
   },
   ...Object.fromEntries(COST_NETWORK_SIZES.map((signers) => [`cost-${signers}`, createCostSection(signers)])),
+  ...Object.fromEntries(COST_NETWORK_SIZES.map((signers) => [`settled-${signers}`, createSettledSection(signers)])),
   'together-19': {
     description: 'rows written in the second minute after 19 signers start together, with 10-second rounds',
     optional: true,

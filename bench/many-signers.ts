@@ -8,6 +8,8 @@ import { SETTLE_MS } from './running-cost.ts'
 import { type SocketCounters, countIncrease, readSocketCounters } from './sockets.ts'
 import { type Workbench, query } from './workbench.ts'
 
+/** Time for the nodes to finish the peer searches and syncs that follow their start. */
+const WARM_UP_MS = 30_000
 /** The length of the idle phase and of the phase with prices: a multiple of the status and sync intervals. */
 const PHASE_MS = 60_000
 /** Usage is read this long before a round starts, while the nodes are idle. */
@@ -106,14 +108,12 @@ async function countRefusals({ httpUrls }: Network): Promise<ReadonlyMap<string,
   return new Map(counts.filter(([, count]) => count > 0))
 }
 
-/** Measures what one node costs once its network has settled: first without prices, and then with them. */
+/** Measures what one node costs once its network is connected: first in rounds without prices, and then with them. */
 export async function measureNodeCost(workbench: Workbench, size: NetworkSize): Promise<Measurement[]> {
   const results: NodeCost[] = []
   for (const version of workbench.versions) results.push(await runNodeCost(workbench, version, size))
 
   const rounds = PHASE_MS / (size.intervalSeconds * 1_000)
-  const computeUsagePerIdleHour = (key: keyof Usage, divisor: number): number[] =>
-    results.map(({ idle }) => (idle[key] * HOUR_MS) / PHASE_MS / divisor)
   const computeExtraUsagePerRound = (key: keyof Usage, divisor = 1): number[] =>
     results.map(({ idle, busy }) => (busy[key] - idle[key]) / rounds / divisor)
   return [
@@ -123,10 +123,8 @@ export async function measureNodeCost(workbench: Workbench, size: NetworkSize): 
       values: results.map(({ busy }) => busy.cpuMs / rounds),
       note: `including idle time, with rounds of ${size.intervalSeconds} s`,
     },
-    { name: 'CPU time that a round adds', unit: 'CPU ms', values: computeExtraUsagePerRound('cpuMs') },
-    { name: 'CPU time per idle hour', unit: 'CPU s', values: computeUsagePerIdleHour('cpuMs', 1_000) },
+    { name: "CPU time that a round's prices add", unit: 'CPU ms', values: computeExtraUsagePerRound('cpuMs') },
     { name: 'traffic sent per round', unit: 'kB', values: computeExtraUsagePerRound('sentBytes', 1_000) },
-    { name: 'traffic sent per idle hour', unit: 'MB', values: computeUsagePerIdleHour('sentBytes', 1_000_000) },
     { name: 'price messages validated per round', unit: '', values: computeExtraUsagePerRound('priceMessages') },
     {
       name: 'table data per round',
@@ -141,6 +139,26 @@ export async function measureNodeCost(workbench: Workbench, size: NetworkSize): 
       target: 100,
       atLeast: true,
     },
+  ]
+}
+
+/** Measures what one node costs between rounds, once its network has settled. Rounds last a day, so that no other one starts. */
+export async function measureSettledCost(workbench: Workbench, signers: number): Promise<Measurement[]> {
+  const results: Usage[] = []
+  for (const version of workbench.versions) {
+    const plan = planNetwork(version, { signers, intervalSeconds: 86_400 })
+    const usage = await withNetworks(workbench, plan, ([network]) => {
+      if (network === undefined) throw new Error('the network did not start')
+      return measurePhase(workbench, network, Date.now() + SETTLE_MS)
+    })
+    results.push(usage)
+  }
+
+  const perHour = (key: keyof Usage, divisor: number): number[] =>
+    results.map((usage) => (usage[key] * HOUR_MS) / PHASE_MS / divisor)
+  return [
+    { name: 'CPU time per idle hour', unit: 'CPU s', values: perHour('cpuMs', 1_000) },
+    { name: 'traffic sent per idle hour', unit: 'MB', values: perHour('sentBytes', 1_000_000) },
   ]
 }
 
@@ -162,7 +180,7 @@ async function runNodeCost(workbench: Workbench, version: Version, size: Network
   }
   return withNetworks(workbench, { ...planNetwork(version, size), getSourceOffSeconds }, async ([network]) => {
     if (network === undefined) throw new Error('the network did not start')
-    const idleFromMs = roundUp(Date.now() + SETTLE_MS, intervalMs)
+    const idleFromMs = roundUp(Date.now() + WARM_UP_MS, intervalMs)
     pricesFromMs = idleFromMs + PHASE_MS
     const idle = await measurePhase(workbench, network, idleFromMs)
 
