@@ -125,6 +125,11 @@ export async function measureNodeCost(workbench: Workbench, size: NetworkSize): 
     },
     { name: "CPU time that a round's prices add", unit: 'CPU ms', values: computeExtraUsagePerRound('cpuMs') },
     { name: 'traffic sent per round', unit: 'kB', values: computeExtraUsagePerRound('sentBytes', 1_000) },
+    {
+      name: 'traffic sent per hour without prices',
+      unit: 'MB',
+      values: results.map(({ idle }) => (idle.sentBytes * HOUR_MS) / PHASE_MS / 1_000_000),
+    },
     { name: 'price messages validated per round', unit: '', values: computeExtraUsagePerRound('priceMessages') },
     {
       name: 'table data per round',
