@@ -1,5 +1,5 @@
 import { mapInParallel } from '../lib/async.ts'
-import type { Range } from '../lib/ranges.ts'
+import { type Range, mergeRanges } from '../lib/ranges.ts'
 import { DAY_MS, HOUR_MS } from '../lib/time.ts'
 import { getRoundAt } from '../protocol/statement.ts'
 import type * as Api from './client.d.ts'
@@ -28,7 +28,7 @@ export const priceAt = (async (pair: string, times: Api.Moment | Api.Moment[], o
 
 /**
  * Looks up the price for each time. The fraction that is reported to `onProgress` goes from 0 to 0.5 while signed days are read,
- * and from 0.5 to 1 during the lookups.
+ * to 0.75 while other rounds are read, and to 1 during the lookups.
  *
  * @param entries - undefined stands for an empty cell in the user's list
  * @throws {PriceError} if an entry has no price and there is no `onMissing` callback
@@ -47,16 +47,34 @@ async function findPricesAt(
   // Read each signed day once, however many of the times fall on it.
   const neededRounds = timesMs.map((timeMs) => getRoundsBefore(known, timeMs, maxAgeMs))
   await known.provenDays.read(neededRounds, (fraction) => onProgress?.(fraction / 2))
+  const provenOutcomes = new Map(timesMs.map((timeMs) => [timeMs, findProvenPrice(known, timeMs, maxAgeMs)]))
+
+  // Read each other round once too. One request per time would take minutes for a busy day's payments.
+  const unprovenTimesMs = timesMs.filter((timeMs) => provenOutcomes.get(timeMs) === undefined)
+  const ranges = mergeRanges(unprovenTimesMs.map((timeMs) => getRoundsBefore(known, timeMs, maxAgeMs)))
+  let readCount = 0
+  const pricesByRange = await mapInParallel(ranges, async (rounds) => {
+    const rangePrices = await readRounds(known, rounds)
+    onProgress?.((2 + ++readCount / ranges.length) / 4)
+    return rangePrices
+  })
+  const readPrices = pricesByRange.flat()
+
+  async function findPriceAt(timeMs: number): Promise<Api.VerifiedPrice | PriceError> {
+    const found = provenOutcomes.get(timeMs) ?? findLastPrice(readPrices, timeMs)
+    if (found instanceof PriceError) return found
+    return found !== undefined && found.time.getTime() >= timeMs - maxAgeMs ? found : explainMissingPrice(known, timeMs)
+  }
 
   const errors: PriceError[] = []
   const { onMissing = (error: PriceError) => errors.push(error) } = options
   let finishedCount = 0
   const prices = await mapInParallel(entries, async (timeMs, index) => {
-    const outcome = timeMs === undefined ? createMissingTimeError(index) : await findPriceAt(known, timeMs, maxAgeMs)
+    const outcome = timeMs === undefined ? createMissingTimeError(index) : await findPriceAt(timeMs)
     if (outcome instanceof PriceError) onMissing(outcome, index)
 
     finishedCount += 1
-    onProgress?.((1 + finishedCount / entries.length) / 2)
+    onProgress?.((3 + finishedCount / entries.length) / 4)
     return outcome instanceof PriceError ? undefined : outcome
   })
 
@@ -64,27 +82,23 @@ async function findPricesAt(
   return prices
 }
 
-/** Returns the last price at or before a time, or an error that explains why there is none. */
-async function findPriceAt(
+/** Returns the last price at or before a time if signed days prove it, or an error if no round can have it. */
+function findProvenPrice(
   known: KnownRounds,
   timeMs: number,
   maxAgeMs: number,
-): Promise<Api.VerifiedPrice | PriceError> {
+): Api.VerifiedPrice | PriceError | undefined {
   if (timeMs > Date.now()) return new PriceError('no-price', `${new Date(timeMs).toISOString()} is in the future`)
   const archiveError = findArchiveRangeError(known, timeMs)
   if (archiveError !== undefined) return archiveError
 
   const { provenDays } = known
   const rounds = getRoundsBefore(known, timeMs, maxAgeMs)
-  let price = findLastPrice(provenDays.getPrices(rounds), timeMs)
+  const price = findLastPrice(provenDays.getPrices(rounds), timeMs)
   // If signed days cover all rounds from that price to the requested time, it is the right price. In that case
   // we must not read the whole range, because an archive may not have the rounds before that price.
-  if (price === undefined || provenDays.getGaps({ first: price.round, last: rounds.last }).length > 0) {
-    price = findLastPrice(await readRounds(known, rounds), timeMs)
-  }
-
-  if (price !== undefined && price.time.getTime() >= timeMs - maxAgeMs) return price
-  return explainMissingPrice(known, timeMs)
+  const isProven = price !== undefined && provenDays.getGaps({ first: price.round, last: rounds.last }).length === 0
+  return isProven ? price : undefined
 }
 
 /** Creates the error for a time without a price. Looks for an older price, to report when the gap began. */

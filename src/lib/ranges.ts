@@ -6,11 +6,16 @@ export interface Range {
 
 /** Groups consecutive numbers into ascending ranges. For example, 1, 2, 3 and 7 become the ranges 1–3 and 7–7. */
 export function groupIntoRanges(numbers: readonly number[]): Range[] {
-  const ranges: { first: number; last: number }[] = []
-  for (const number of numbers.toSorted((a, b) => a - b)) {
-    const previous = ranges.at(-1)
-    if (previous?.last === number - 1) previous.last = number
-    else ranges.push({ first: number, last: number })
+  return mergeRanges(numbers.map((number) => ({ first: number, last: number })))
+}
+
+/** Joins the ranges that overlap or touch, and returns them in ascending order. */
+export function mergeRanges(ranges: readonly Range[]): Range[] {
+  const merged: { first: number; last: number }[] = []
+  for (const { first, last } of ranges.toSorted((a, b) => a.first - b.first)) {
+    const previous = merged.at(-1)
+    if (previous !== undefined && first <= previous.last + 1) previous.last = Math.max(previous.last, last)
+    else merged.push({ first, last })
   }
-  return ranges
+  return merged
 }
