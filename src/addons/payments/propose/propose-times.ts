@@ -102,10 +102,9 @@ function inferDateOrder(column: Column, { questions, notes, nowMs, preset }: Map
   const savedOrder = possibleOrders.find((order) => order === preset?.dates)
   if (savedOrder !== undefined) {
     // A table can change its format along with its author's computer, but a known export doesn't.
-    const isCertain = ambiguous === undefined || preset?.export !== undefined
-    const otherOrders = possibleOrders.filter((order) => order !== savedOrder)
+    const isCertain = preset?.export !== undefined
     const savedSpanMs = measureSpanMs(readings, savedOrder)
-    if (isCertain || otherOrders.every((order) => measureSpanMs(readings, order) > savedSpanMs)) return savedOrder
+    if (isCertain || possibleOrders.every((order) => measureSpanMs(readings, order) >= savedSpanMs)) return savedOrder
   }
   if (ambiguous !== undefined) {
     const text = `"${column.name}" doesn't show which number is the month, for example ${describeCell(ambiguous.source)}`

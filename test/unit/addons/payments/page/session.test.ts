@@ -314,4 +314,11 @@ describe("an answer that a mapping can't give", () => {
     await page.session.chooseFiles([file])
     assert.deepEqual(page.screen.questions, ['decimal', 'dates'])
   })
+
+  it('may send amounts that have both signs', async () => {
+    const page = openPage()
+    await page.session.chooseFiles([createFile('@,3\n@,-1')])
+    await page.treatFirstGroup('out')
+    assert.deepEqual([page.screen.questions, page.getAmounts()], [[], ['-3', '-1']])
+  })
 })
