@@ -318,6 +318,7 @@ describe("an answer that a mapping can't give", () => {
   it('may send amounts that have both signs', async () => {
     const page = openPage()
     await page.session.chooseFiles([createFile('@,3\n@,-1')])
+    await page.answer({ sent: 'none' })
     await page.treatFirstGroup('out')
     assert.deepEqual([page.screen.questions, page.getAmounts()], [[], ['-3', '-1']])
   })
