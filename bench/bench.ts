@@ -14,6 +14,8 @@ import { measureInputs } from './input-cost.ts'
 import { measureLargeDays } from './large-days.ts'
 import { measureLatestReaders } from './latest-readers.ts'
 import { measureColdStart, measureNodeCost, measureSettledCost } from './many-signers.ts'
+import { measurePriceOf } from './price-of.ts'
+import { measureColdStart, measureNodeCost } from './many-signers.ts'
 import { withNetworks } from './network.ts'
 import { prepareVersion } from './node-process.ts'
 import { measureOldNetwork } from './old-network.ts'
@@ -179,6 +181,7 @@ const SECTIONS: Readonly<Record<string, Section>> = {
   },
   backup: { description: 'peak memory of "backup" and "restore" with a database of 500 MB', measure: measureBackup },
   'catch-up': { description: 'how fast a new node copies the history from its peers', measure: measureCatchUp },
+  'price-of': { description: 'time to read the current price of one of 64 pairs in SQL', measure: measurePriceOf },
   'rows-200k': {
     description: 'query times on a table of 200,000 rows (about one year)',
     measure: (workbench) => measureLargeTable(workbench, 200_000),

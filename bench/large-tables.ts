@@ -50,7 +50,7 @@ export async function measureLargeTable(workbench: Workbench, rows: number): Pro
  *
  * @returns the median duration of each query, in milliseconds
  */
-async function timeAlternately(queries: readonly Query[]): Promise<readonly number[]> {
+export async function timeAlternately(queries: readonly Query[]): Promise<readonly number[]> {
   const timings = queries.map(({ run }) => ({ run, durationsMs: [] as number[] }))
   const endMs = performance.now() + MIN_DURATION_MS
   for (let count = 0; count < MIN_RUNS || performance.now() < endMs; count++) {
