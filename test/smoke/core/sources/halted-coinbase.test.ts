@@ -118,6 +118,13 @@ describe('a trading halt at Coinbase', () => {
     assert.deepEqual(await run(3), [])
   })
 
+  it('is not assumed after two long rounds, however many pairs share the dollar rate', async (t) => {
+    const { run, clock } = await setUp(t, ['ETH-USD', 'ETH-CHF', 'ETH-EUR'])
+    await run(1)
+    await clock.advance(HOUR_MS)
+    assert.deepEqual(await run(1), [])
+  })
+
   it('is not seen in a mock with a constant price', async (t) => {
     const { run, restart } = await setUp(t, ['ETH-USD', 'ETH-CHF'], { isMock: true })
     assert.deepEqual(await run(3), [])
