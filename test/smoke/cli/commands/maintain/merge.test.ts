@@ -20,7 +20,7 @@ import { WITHOUT_POOLER, startPooler } from '../../../../helpers/db/pgbouncer.ts
 import { query } from '../../../../helpers/db/postgres-server.ts'
 import { type TestDatabase, createTestDatabase, startOwnPostgres } from '../../../../helpers/db/postgres.ts'
 import { openPriceTable } from '../../../../helpers/db/price-tables.ts'
-import { createDatabase, getId, readIds, rowAt, saveDay } from '../../../../helpers/db/short-history.ts'
+import { createDatabase, getId, readIds, rowAt, saveDay, writeRows } from '../../../../helpers/db/short-history.ts'
 import { readRepositoryFile } from '../../../../helpers/documents.ts'
 import { alice, bob, carol, testSigner } from '../../../../helpers/protocol/statements.ts'
 import { WITHOUT_OPENSSL } from '../../../../helpers/protocol/timestamp-authority.ts'
@@ -193,6 +193,23 @@ describe('gossip-price merge', () => {
     assert.deepEqual(await readIds(live), [getId(rowAt(0))])
   })
 
+  it("passes pg_dump's formats directory and tar to pg_restore", async (t) => {
+    const [sql, live] = [await dump(await createDatabase(t, [rowAt(0)])), await createTestDatabase(t)]
+    const bin = await createFiles(t, { pg_restore: '#!/bin/sh\nread -r _; /bin/cat ${4:+"$4/toc.dat"}' })
+    await chmod(join(bin, 'pg_restore'), 0o755)
+    const { run, mergeFile } = await openShell(t, live, { PATH: bin })
+
+    assert.match((await mergeFile(`toc.dat\0\n${sql}`)).stdout, /^Added 1 price/)
+    assert.match((await run('merge', await createFiles(t, { 'toc.dat': sql }), ...SIGNERS)).stdout, /^Added 0 prices/)
+  })
+
+  it("takes the source's password from PGPASSWORD", async (t) => {
+    const [source, live] = [await createDatabase(t, [rowAt(0)]), await createTestDatabase(t)]
+    const { run } = await openShell(t, live, { PGPASSWORD: decodeURIComponent(new URL(source.url).password) })
+    const withoutPassword = Object.assign(new URL(source.url), { password: '' }).href
+    assert.match((await run('merge', withoutPassword, ...SIGNERS)).stdout, /^Added 1 price/)
+  })
+
   it('says why its connection has ended, also between two queries', async (t) => {
     const [source, live] = [await createDatabase(t, [rowAt(0)]), await createTestDatabase(t)]
     const { run } = await openShell(t, live)
@@ -220,16 +237,22 @@ describe('gossip-price merge', () => {
     }
   })
 
-  it('reads an embedded Postgres from a folder, and neither changes it nor uses its settings', async (t) => {
+  it('reads an embedded Postgres from a backup and a folder, and neither changes it nor uses its settings', async (t) => {
     const [server, history] = [await startOwnPostgres(t), await createDatabase(t, [rowAt(0)])]
     const live = await createTestDatabase(t)
     const temporary = await temporaryDirectory(t)
     await chmod(temporary, 0o711)
     const { directory, env, run } = await openShell(t, live, { TMPDIR: temporary })
     await run('merge', history.url, '--database', server.url, ...SIGNERS)
-    const folder = await temporaryDirectory(t)
+    const folder = await createFiles(t, { 'peer-key': '' })
     await symlink(server.directory, join(folder, 'postgres'))
     assert.match((await run('merge', folder, ...SIGNERS)).stderr, /is running/)
+
+    const backup = await runCli(['backup', 'node.tar', '--data-dir', folder], { directory })
+    const merged = await runProcess(['merge', 'node.tar', ...SIGNERS], { directory, env })
+    assert.match(merged.stdout, /^Added 1 price/, backup.stderr + merged.stderr)
+    await writeRows(history, [rowAt(1)])
+    await run('merge', history.url, '--database', server.url, ...SIGNERS)
 
     await query(server.url, "SELECT pg_create_physical_replication_slot('standby')")
     await server.stop()
@@ -246,7 +269,7 @@ describe('gossip-price merge', () => {
     assert.deepEqual([await readControlFile(), existsSync(marker), await readdir(temporary)], [control, false, []])
   })
 
-  it('reads a backup that another process writes to standard output', async (t) => {
+  it('reads a backup that another process writes to standard output, which fails without its prices', async (t) => {
     const [source, live] = [await createDatabase(t, [rowAt(0)]), await createTestDatabase(t)]
     const { directory, env } = await openShell(t, live)
     await writeFile(join(directory, 'peer-key'), '')
@@ -254,5 +277,9 @@ describe('gossip-price merge', () => {
     const merged = await runProcess(['merge', '-', ...SIGNERS], { directory, env, stdin: backup.stdout })
     assert.deepEqual([backup.exitCode, merged.exitCode], [0, 0], backup.stderr + merged.stderr)
     assert.deepEqual(await readIds(live), [getId(rowAt(0))])
+
+    const keysOnly = await runProcess(['backup', '-', '--database', `${source.url}_missing`], { directory, env })
+    const restored = await runProcess(['restore', '-', '--data-dir', 'new'], { directory, stdin: keysOnly.stdout })
+    assert.deepEqual([keysOnly.exitCode, restored.exitCode], [1, 0], keysOnly.stderr + restored.stderr)
   })
 })
