@@ -26,7 +26,7 @@ export async function findLocalSigners(flags: DatabaseFlags & TrustFlags, url: s
     .filter(({ databaseUrl }) => databaseUrl !== undefined && isSameDatabase(describeDatabase(databaseUrl), database))
     .find(({ network }) => network === (flags.network ?? network))
   if (node === undefined) {
-    const problem = `the signers are unknown, because no node of ${flags.network ?? database} is running here`
+    const problem = `the signers are unknown, because no node of ${flags.network ?? 'any network'} on this machine writes to ${database}`
     return { error: permissionError?.message ?? `${problem}: select one with --data-dir, or pass --signers or --pin` }
   }
   const { directory: dataDir, network } = node

@@ -137,7 +137,7 @@ function explainMissingHistory(results: readonly PeerResult[]): string {
   if (outcomes.has('lied') || outcomes.has('stopped')) return 'no node sent its whole history'
   if (outcomes.has('shared')) {
     // `shared` means that the peer writes to the same database as this node, so it has nothing that we are missing.
-    return 'all connected nodes use this same database: running nodes restore lost rows of the last 14 days by themselves, and older rows have to come from a backup'
+    return `all connected nodes use this same database: running nodes restore lost rows of the last 14 days by themselves. For older rows, ${MERGE_A_BACKUP}`
   }
   return 'no connected node serves its history: check GP_HISTORY on those nodes'
 }

@@ -139,7 +139,7 @@ describe('gossip-price restore', () => {
 
     for (const [flags, advice] of [
       [[], /--replace/],
-      [database, /^(?!.*--replace).*gossip-price merge/s],
+      [database, /^(?!.*--replace).*gossip-price merge.*Restore over an existing node/s],
       [[...database, '--replace', 'all'], /gossip-price merge/],
       [['--database', ''], /--database/],
       [['--data-dir', ''], /--data-dir/],
@@ -157,6 +157,12 @@ describe('gossip-price restore', () => {
     assert.deepEqual(
       [files['postgres/password'], files['signing-key.password'], files['node.sqlite']],
       ['secret', 'newer', ''],
+    )
+
+    assert.match((await restore('--replace', 'key')).stderr, /conflicting prices/)
+    assert.deepEqual(
+      await Promise.all(['signing-key.password', 'node.sqlite'].map((name) => readFile(join(dataDir, name), 'utf8'))),
+      ['secret', ''],
     )
   })
 })
