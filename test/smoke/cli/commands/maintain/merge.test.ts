@@ -20,7 +20,7 @@ import { WITHOUT_POOLER, startPooler } from '../../../../helpers/db/pgbouncer.ts
 import { query } from '../../../../helpers/db/postgres-server.ts'
 import { type TestDatabase, createTestDatabase, startOwnPostgres } from '../../../../helpers/db/postgres.ts'
 import { openPriceTable } from '../../../../helpers/db/price-tables.ts'
-import { createDatabase, getId, readIds, rowAt, saveDay, writeRows } from '../../../../helpers/db/short-history.ts'
+import { createDatabase, getId, readIds, rowAt, saveDay } from '../../../../helpers/db/short-history.ts'
 import { readRepositoryFile } from '../../../../helpers/documents.ts'
 import { alice, bob, carol, testSigner } from '../../../../helpers/protocol/statements.ts'
 import { WITHOUT_OPENSSL } from '../../../../helpers/protocol/timestamp-authority.ts'
@@ -237,7 +237,7 @@ describe('gossip-price merge', () => {
     }
   })
 
-  it('reads an embedded Postgres from a backup and a folder, and neither changes it nor uses its settings', async (t) => {
+  it('advises a backup of a running Postgres, and reads a stopped one without changing it or using its settings', async (t) => {
     const [server, history] = [await startOwnPostgres(t), await createDatabase(t, [rowAt(0)])]
     const live = await createTestDatabase(t)
     const temporary = await temporaryDirectory(t)
@@ -248,11 +248,13 @@ describe('gossip-price merge', () => {
     await symlink(server.directory, join(folder, 'postgres'))
     assert.match((await run('merge', folder, ...SIGNERS)).stderr, /is running/)
 
+    // Recovering from such a backup is too slow for this suite, so only the integration tests do it.
     const backup = await runCli(['backup', 'node.tar', '--data-dir', folder], { directory })
-    const merged = await runProcess(['merge', 'node.tar', ...SIGNERS], { directory, env })
-    assert.match(merged.stdout, /^Added 1 price/, backup.stderr + merged.stderr)
-    await writeRows(history, [rowAt(1)])
-    await run('merge', history.url, '--database', server.url, ...SIGNERS)
+    assert.equal(backup.exitCode, 0, backup.stderr)
+    const names = execFileSync('tar', ['-tf', join(directory, 'node.tar')], { encoding: 'utf8' })
+    for (const name of [/backup_label$/m, /base\/\d+\/\d+$/m, /global\/pg_control$/m, /pg_wal\/[0-9A-F]{24}$/m]) {
+      assert.match(names, name)
+    }
 
     await query(server.url, "SELECT pg_create_physical_replication_slot('standby')")
     await server.stop()
