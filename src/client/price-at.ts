@@ -59,9 +59,14 @@ async function findPricesAt(
     return rangePrices
   })
   const readPrices = pricesByRange.flat()
+  // A missing round that isn't final yet passes in the middle of a range, but not at its end. A time in it needs its own range.
+  const checkedRounds = new Set([...readPrices.map(({ round }) => round), ...ranges.map(({ last }) => last)])
 
   async function findPriceAt(timeMs: number): Promise<Api.VerifiedPrice | PriceError> {
-    const found = provenOutcomes.get(timeMs) ?? findLastPrice(readPrices, timeMs)
+    const rounds = getRoundsBefore(known, timeMs, maxAgeMs)
+    const found =
+      provenOutcomes.get(timeMs) ??
+      findLastPrice(checkedRounds.has(rounds.last) ? readPrices : await readRounds(known, rounds), timeMs)
     if (found instanceof PriceError) return found
     return found !== undefined && found.time.getTime() >= timeMs - maxAgeMs ? found : explainMissingPrice(known, timeMs)
   }
