@@ -1,4 +1,4 @@
-import type { MomentRule } from '../../../protocol/proofs/verify-moments.ts'
+import type { MomentRule } from '../../../protocol/proofs/moment-rule.ts'
 import type { OtherRow, Payment, PaymentSheet } from '../mapping/apply-mapping.ts'
 import { type PaymentPrice, isExactTimeRule } from './day-prices.ts'
 import type { OfficialRate } from './official-rates.ts'
