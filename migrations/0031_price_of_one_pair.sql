@@ -33,8 +33,9 @@ BEGIN
       ),
       -- An invalid row of a far-off round must not hide the others. But if this server's clock is behind, the real newest row must be
       -- found, so the search reaches past the cursor, which the nodes move by their clocks, and past the age that counts as current.
+      -- A long procedure sees prices from after its start, so only the running clock can tell that a price is from the future.
       limits AS MATERIALIZED (
-        SELECT network, now - stale_age AS earliest_time, now + stale_age AS latest_time, floor(
+        SELECT network, now - stale_age AS earliest_time, clock_timestamp() + stale_age AS latest_time, floor(
           extract(epoch FROM
             greatest(now, (SELECT max(final_until) FROM signer_quiet_periods WHERE network = networks.network))
               + greatest(interval '1 hour', 2 * stale_age)
