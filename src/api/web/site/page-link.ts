@@ -52,19 +52,21 @@ export function buildPageUrl(changes: LinkChanges): URL {
   return url
 }
 
-/** The state of an entry in the browser's history that was added for a dialog. */
-const DIALOG_ENTRY = 'dialog'
-
-/** The fragment of the current entry, if that was added for a dialog. When `popstate` fires, it still describes the entry that was left. */
-let dialogEntryHash: string | undefined
-
-export function rememberDialogEntry(): void {
-  dialogEntryHash = history.state === DIALOG_ENTRY ? location.hash : undefined
+/** Only an entry that was added to the browser's history for a dialog has a state, which is the URL of the entry before it. */
+function isDialogEntry(): boolean {
+  return typeof history.state === 'string'
 }
 
-/** Call this on `popstate`. A link to another fragment causes that event too, and so does Forward. */
+/** The state of the current entry. When `popstate` fires, this still describes the entry that was left. */
+let urlBeforeDialog: unknown
+
+export function rememberDialogEntry(): void {
+  urlBeforeDialog = history.state
+}
+
+/** Call this on `popstate`. A link to another fragment causes that event too, and so do Forward and a jump to an older entry. */
 export function hasGoneBackFromDialogEntry(): boolean {
-  const hasGoneBack = dialogEntryHash === location.hash
+  const hasGoneBack = urlBeforeDialog === location.href
   rememberDialogEntry()
   return hasGoneBack
 }
@@ -74,8 +76,8 @@ export function hasGoneBackFromDialogEntry(): boolean {
  * the next dialog or view reuses that entry. Removing it instead would take effect later, and could undo the user's next step.
  */
 export function pushDialogEntry(): void {
-  const hasEntry = history.state === DIALOG_ENTRY || parsePageLink().atMs !== undefined
-  if (!hasEntry) history.pushState(DIALOG_ENTRY, '')
+  const hasEntry = isDialogEntry() || parsePageLink().atMs !== undefined
+  if (!hasEntry) history.pushState(location.href, '')
   rememberDialogEntry()
 }
 
@@ -84,7 +86,7 @@ export function pushLinkChanges(changes: LinkChanges): void {
   const url = buildPageUrl(changes)
   if (url.href === location.href) return
   const state = url.searchParams.has('at') ? history.state : null
-  if (history.state === DIALOG_ENTRY) history.replaceState(state, '', url)
+  if (isDialogEntry()) history.replaceState(state, '', url)
   else history.pushState(null, '', url)
   rememberDialogEntry()
 }

@@ -2,7 +2,12 @@ import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { renderWaitingRoomPage } from '../../../../../../src/api/pages/waiting-room.ts'
 import { followNodeToWaitingRoom } from '../../../../../../src/api/web/dashboard/state/node-page.ts'
-import { pushDialogEntry, pushLinkChanges, replaceLinkChanges } from '../../../../../../src/api/web/site/page-link.ts'
+import {
+  hasGoneBackFromDialogEntry,
+  pushDialogEntry,
+  pushLinkChanges,
+  replaceLinkChanges,
+} from '../../../../../../src/api/web/site/page-link.ts'
 import { testMembership } from '../../../../../helpers/agreements/members/test-membership.ts'
 
 const AT = '2026-12-03T14:05Z'
@@ -54,6 +59,17 @@ describe("the browser's history", () => {
     pushLinkChanges({ range: '7d' })
     pushLinkChanges({ range: '30d' })
     assert.deepEqual(listEntries(), ['', '?range=7d', '?range=30d'])
+  })
+
+  it("tells Back from a dialog's entry from a jump to an older view, which must not be skipped", (t) => {
+    const { location } = openTab(t, '?range=7d')
+    function leaveDialogFor(search: string): boolean {
+      location.search = '?range=7d'
+      openPrice()
+      history.replaceState(null, '', search)
+      return hasGoneBackFromDialogEntry()
+    }
+    assert.deepEqual([leaveDialogFor('?range=7d'), leaveDialogFor('?range=1h')], [true, false])
   })
 
   it('gets no entry for the dialog that a link opens', (t) => {
