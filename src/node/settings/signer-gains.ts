@@ -1,13 +1,11 @@
 // Tells an operator what a suggested GP_SIGNERS would allow, so that pasting it never extends a key's power unnoticed.
 
+import type { Range } from '../../lib/ranges.ts'
 import { toChecksumAddress } from '../../protocol/address.ts'
 import type { SignerEntry, SignerSet } from '../../protocol/signer-set.ts'
 
 /** Both ends are included. `last` is Infinity if there is no last round. */
-interface RoundSpan {
-  readonly first: number
-  readonly last: number
-}
+type RoundSpan = Range
 
 /** Names each key that `suggested` allows in rounds in which `current` doesn't. The result belongs before the suggested list. */
 export function describeGains(current: SignerSet, suggested: SignerSet): string {
