@@ -1,6 +1,6 @@
+import { formatMegabytes } from '../../lib/text.ts'
 import { createProgressBar } from '../output/progress-bar.ts'
 
-const BYTES_PER_MB = 1_000_000
 /** The total is an estimate, and the files still have to be flushed after the last byte. */
 const MAX_FRACTION = 0.99
 
@@ -25,8 +25,4 @@ export function showCopyProgress(totalBytes: number | undefined): CopyProgress {
     },
     [Symbol.dispose]: () => bar.clear(),
   }
-}
-
-function formatMegabytes(bytes: number): string {
-  return `${Math.round(bytes / BYTES_PER_MB)} MB`
 }

@@ -1,4 +1,5 @@
 /** Warns operators about settings with which a signed day, including its rounds, would be too large to send or store. */
+import { formatMegabytes } from '../../lib/text.ts'
 import { type DayTiming, getFirstRoundOfDay } from './day-record.ts'
 
 /** The most bytes of signed days, including their rounds, that a node puts into one message (24 MiB). */
@@ -44,8 +45,4 @@ export function getRecordSizeWarning(shape: RecordShape): string | undefined {
     `${consequence} ` +
     `Use fewer pairs, or a network with rounds of at least ${minIntervalSeconds} seconds (GP_FETCHPRICEINTERVAL).`
   )
-}
-
-function formatMegabytes(bytes: number): string {
-  return `${Math.round(bytes / 1_000_000)} MB`
 }
