@@ -99,8 +99,7 @@ export class PriceFollower {
   async #start(existing: AsyncIterable<Attestation> | undefined): Promise<void> {
     try {
       await this.#poll()
-      const existingRows: WrittenRow[] = []
-      for await (const { id, statement } of existing ?? []) existingRows.push({ id, ...statement })
+      const existingRows = await Array.fromAsync(existing ?? [], ({ id, statement }) => ({ id, ...statement }))
 
       const oldestFirst = existingRows.toReversed()
       if (this.#options.onRows === undefined) await this.#reportRounds(oldestFirst)
