@@ -5,7 +5,7 @@ import type { RawRow } from '../../../../src/db/write/raw-row.ts'
 import { ANY_SIGNER_RULES } from '../../../../src/protocol/price-rules.ts'
 import { ANYONE, createSignerSet } from '../../../../src/protocol/signer-set.ts'
 import type { InvalidRow } from '../../../../src/db/verify/validate-row.ts'
-import { TableAudit, type TableAuditOptions } from '../../../../src/db/verify/table-audit.ts'
+import { PASS_INTERVAL_MS, TableAudit, type TableAuditOptions } from '../../../../src/db/verify/table-audit.ts'
 import { createKeyedHashCurve } from '../../../helpers/core/keys/keyed-hash-curve.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { rawRow } from '../../../helpers/db/verify/raw-rows.ts'
@@ -132,9 +132,9 @@ describe('TableAudit', () => {
     const [oldest] = source.add(createInvalidRow(), createValidRow())
     for (let block = 0; block < 40; block++) source.add(createValidRow())
     const [older, newest] = source.add(createInvalidRow(), createInvalidRow(), createValidRow())
-    const { audit, clock, found, logger } = createAudit(t, source, { passIntervalMs: HOUR_MS })
+    const { audit, clock, found, logger } = createAudit(t, source)
     audit.start()
-    await clock.advance(3 * HOUR_MS)
+    await clock.advance(2 * PASS_INTERVAL_MS)
     assert.equal(logger.at('error').length, 3)
     assert.match(logger.at('error')[0] ?? '', /^FALSE ROW .* prices: .* digest is 0x/)
     assert.deepEqual(
@@ -159,7 +159,7 @@ describe('TableAudit', () => {
   it('validates only changed rows in later passes, but all rows if the server or table has changed', async (t) => {
     const source = createRowsInBlocks(3, 10)
     const [row] = source.add(createValidRow())
-    const { audit, clock, found } = createAudit(t, source, { passIntervalMs: HOUR_MS })
+    const { audit, clock, found } = createAudit(t, source)
     audit.start()
     await clock.advance(MINUTE_MS)
     assert.equal(audit.validatedRowCount, 31)
@@ -167,7 +167,7 @@ describe('TableAudit', () => {
     const changes = source.findChanges.bind(source)
     source.findChanges = async (query) => ({ ...(await changes(query)), rows: [] })
     source.change(row ?? assert.fail(), { price: '2.000000000000000000' })
-    await clock.advance(HOUR_MS)
+    await clock.advance(PASS_INTERVAL_MS)
     assert.deepEqual([found.length, audit.validatedRowCount], [1, 32])
     source.origin = 'another'
     await clock.advance(2 * MINUTE_MS)
@@ -227,7 +227,7 @@ describe('TableAudit', () => {
   it('finds invalid equivocations and conflicting rows in each pass', async (t) => {
     const source = new RowsInMemory()
     source.add(createValidRow())
-    const { audit, clock, codes } = createAudit(t, source, { passIntervalMs: HOUR_MS })
+    const { audit, clock, codes } = createAudit(t, source)
     audit.start()
     await clock.advance(MINUTE_MS)
     assert.deepEqual(codes(), [])
@@ -235,7 +235,7 @@ describe('TableAudit', () => {
     source.clashing = [
       { row: { table: 'prices', place: '(0,1)', id: null }, faults: [{ code: 'slot-taken', message: 'taken' }] },
     ]
-    await clock.advance(2 * HOUR_MS)
+    await clock.advance(PASS_INTERVAL_MS + HOUR_MS)
     assert.deepEqual(new Set(codes()), new Set(['slot-taken', 'wrong-id']))
   })
 
