@@ -85,8 +85,6 @@ export function isRejectCode(code: string): code is RejectCode {
   return code in REJECT_SEVERITIES
 }
 
-export const REJECT_CODES = Object.keys(REJECT_SEVERITIES) as readonly RejectCode[]
-
 /** The details of a message that is ignored with the code `encoding`. */
 export interface NonCanonicalEncoding {
   /** How the message differs from the canonical protobuf encoding. */

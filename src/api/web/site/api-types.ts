@@ -4,7 +4,6 @@ import type { ApiEvent, ApiJson } from '../../schemas/api-schemas.ts'
 
 /** A row of the `prices` table. */
 export type PriceJson = ApiJson<'Price'>
-export type ProofJson = ApiJson<'Proof'>
 /** A row together with the signatures that prove it. */
 export type ProvedPrice = ApiJson<'ProvedPrice'>
 

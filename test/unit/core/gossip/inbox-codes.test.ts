@@ -4,7 +4,7 @@ import { MAX_QUEUED_MESSAGES } from '../../../../src/core/gossip/inbox.ts'
 import {
   IGNORE_CODES,
   type IgnoreCode,
-  REJECT_CODES,
+  REJECT_SEVERITIES,
   type RejectCode,
   type ValidationResult,
   ignore,
@@ -445,6 +445,7 @@ function shuffleSignatures(attestation: Attestation): Uint8Array[] {
   return first === undefined ? [] : [first, ...others.toReversed()]
 }
 
+const REJECT_CODES = Object.keys(REJECT_SEVERITIES) as readonly RejectCode[]
 const CODES = [...IGNORE_CODES, ...REJECT_CODES]
 
 const classifyCode = (code: IgnoreCode | RejectCode): 'ignore' | 'reject' =>

@@ -2,13 +2,21 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { IncompatiblePeers, type PeerSummary } from '../../../../src/core/gossip/incompatible-peers.ts'
 import { SYNC_VIOLATIONS } from '../../../../src/p2p/sync/sync-peer.ts'
-import { IGNORE_CODES, REJECT_CODES, accept, ignore, reject } from '../../../../src/core/gossip/validation-result.ts'
+import {
+  IGNORE_CODES,
+  REJECT_SEVERITIES,
+  type RejectCode,
+  accept,
+  ignore,
+  reject,
+} from '../../../../src/core/gossip/validation-result.ts'
 import { ENGINE_SETTINGS, attestFake as attest } from '../../../helpers/core/test-engine.ts'
 import { encodeMessage } from '../../../helpers/core/test-inbox.ts'
 import { ManualClock } from '../../../helpers/manual-clock.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { alice, statement } from '../../../helpers/protocol/statements.ts'
 
+const REJECT_CODES = Object.keys(REJECT_SEVERITIES) as readonly RejectCode[]
 const VALID = attest(statement(), alice)
 
 function createWatch() {

@@ -8,7 +8,7 @@ import {
   toReportedRules,
   verifyRow,
 } from '../../../../../../src/api/web/dashboard/verification/verify-row.ts'
-import type { ProofJson, ProvedPrice } from '../../../../../../src/api/web/site/api-types.ts'
+import type { ProvedPrice } from '../../../../../../src/api/web/site/api-types.ts'
 import { isErr, unwrap } from '../../../../../../src/lib/result.ts'
 import { toSignedVersionJson } from '../../../../../../src/protocol/members/version-json.ts'
 import { type Price, formatPrice } from '../../../../../../src/protocol/price.ts'
@@ -210,7 +210,7 @@ function getProvedRow(at: number): ProvedPrice {
   return sample.toProvedPrice(sample.table.rows[at] ?? assert.fail())
 }
 
-function withSignatures(signatures: ProofJson['signatures']): ProvedPrice {
+function withSignatures(signatures: ProvedPrice['proof']['signatures']): ProvedPrice {
   return { ...validRow, proof: { ...validRow.proof, signatures } }
 }
 
