@@ -33,9 +33,8 @@ BEGIN
       ),
       -- An invalid row of a far-off round must not hide the others. But if this server's clock is behind, the real newest row must be
       -- found, so the search reaches past the cursor, which the nodes move by their clocks, and past the age that counts as current.
-      -- A long procedure sees prices from after its start, so only the running clock can tell that a price is from the future.
       limits AS MATERIALIZED (
-        SELECT network, now - stale_age AS earliest_time, clock_timestamp() + stale_age AS latest_time, floor(
+        SELECT network, now - stale_age AS earliest_time, floor(
           extract(epoch FROM
             greatest(now, (SELECT max(final_until) FROM signer_quiet_periods WHERE network = networks.network))
               + greatest(interval '1 hour', 2 * stale_age)
@@ -45,7 +44,7 @@ BEGIN
       ),
       -- This is the rule of price_rounds. Postgres plans it twice, which would take too long with that view.
       last_prices AS NOT MATERIALIZED (
-        SELECT network, pair, median.*, time BETWEEN earliest_time AND latest_time AS is_current
+        SELECT network, pair, median.*, time >= earliest_time AS is_current
         FROM pairs
         JOIN limits USING (network)
         CROSS JOIN LATERAL (
@@ -95,8 +94,11 @@ RETURNS anyelement
 LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
 AS $$
 BEGIN
-  IF is_current THEN RETURN value; END IF;
-  IF observed_time > clock_timestamp() THEN
+  -- A long procedure sees prices from after its start, so this takes the running clock. In the view, that clock would keep Postgres
+  -- from inlining a reader's WITH query. A dump turns check_function_bodies off, and its restore must not fail.
+  IF observed_time > clock_timestamp() AND observed_time > clock_timestamp() + public.stale_price_age(network)
+    AND current_setting('check_function_bodies')::boolean
+  THEN
     RAISE EXCEPTION USING
       ERRCODE = 'GP002',
       MESSAGE = format(
@@ -105,6 +107,7 @@ BEGIN
       ),
       HINT = 'Correct the clock of the database server. If it is right, run "gossip-price health", and see docs/wrong-clock.md.';
   END IF;
+  IF is_current THEN RETURN value; END IF;
   RAISE EXCEPTION USING
     ERRCODE = 'GP002',
     MESSAGE = format(
