@@ -5,7 +5,7 @@ import { listDocuments, readRepositoryFile } from '../../helpers/documents.ts'
 const RULE = /^\|(?: *:?-+:? *\|)+$/
 const CELL_BORDER = /(?<!\\)\|/g
 
-/** Returns the paragraphs that are meant to be a table, but lack the rule below the header, or have a line with other columns. */
+/** Returns the paragraphs that are meant to be a table, but are missing the rule below the header, or have a line with other columns. */
 function findBrokenTables(text: string): string[] {
   const paragraphs = text.replaceAll(/```[\s\S]*?```|<!--.*-->/g, '').split(/\n\s*\n/)
   return paragraphs.filter((paragraph) => {

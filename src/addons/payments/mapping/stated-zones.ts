@@ -29,7 +29,7 @@ export function findTitleZone(sheet: Sheet): string | undefined {
   return titles.map((title) => findZoneInText(title)?.zone).find((zone) => zone !== undefined)
 }
 
-/** Returns each zone that a sheet's titles or the name of its file mention, even if it may not be that of the rows. */
+/** Returns each zone that a sheet's titles or the name of its file mention, even if the rows may be in another zone. */
 export function listMentionedZones(sheet: Sheet): readonly string[] {
   const inTitles = listTitles(sheet).flatMap((title) => findZoneInText(title) ?? [])
   const zones = [
