@@ -106,7 +106,18 @@ describe('an upgrade from release 1.5 under readers that never commit', () => {
     assert.deepEqual(logger.at('warn'), [])
   })
 
-  for (const relation of ['current_price', 'price_finality', 'daily_prices_scaled', 'prices']) {
+  it('names a reader of prices, whose lock keeps a trigger from being dropped', async (t) => {
+    const database = await createOldDatabase(t, MIGRATIONS_OF_1_5)
+    const reader = await startReading(database, 'prices')
+    const logger = new RecordingLogger()
+    const migrating = migrate({ logger }, database)
+    const warning = await until(() => logger.at('warn')[0], 'the migration warns')
+    await reader.client.query('COMMIT')
+    assert.ok((await migrating).includes('0032_drop_clock_functions'))
+    assert.deepEqual(warning.match(/(?<=connection )\d+/g), [`${reader.pid}`])
+  })
+
+  for (const relation of ['current_price', 'price_finality', 'daily_prices_scaled']) {
     it(`names the reader of ${relation} and not an older reader of another table, and closes neither`, async (t) => {
       const database = await createOldDatabase(t, MIGRATIONS_OF_1_5)
       const tableReader = await startReading(database, 'networks')
