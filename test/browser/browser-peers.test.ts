@@ -202,7 +202,8 @@ describe('browser peers', { skip: WITHOUT_BROWSER, timeout: 600_000 }, () => {
 
     await t.test('show the same prices as the dashboard', async (step) => {
       const { page } = await watchDashboard(step, { browser, options: { url: node2.httpUrl ?? '' } })
-      await page.locator('#proof[data-check=valid]').waitFor()
+      // On a busy machine, the newest price can be replaced before it has been verified.
+      await page.locator('#rounds tr[data-state=valid]').first().waitFor()
       await nextPrice(page)
       assert.equal(await page.locator('#rounds tr[data-state=invalid]').count(), 0)
     })
