@@ -26,7 +26,11 @@ export async function describeKeyProblems(
 ): Promise<readonly string[]> {
   const { file } = getKeyFiles(dataDir)
   const missingFiles = describeMissingKeyFiles(dataDir)
-  if (!existsSync(file)) return quiet && nodeKey?.isManaged !== true ? [] : missingFiles
+  if (!existsSync(file)) {
+    // A node may be stopped because it has lost its key.
+    const isElsewhere = nodeKey === undefined ? findKeyVariable(tryReadEnvironment()) !== undefined : !nodeKey.isManaged
+    return quiet && isElsewhere ? [] : missingFiles
+  }
   if (nodeKey === undefined) return [...missingFiles, ...describeKeyVariable(dataDir, quiet)]
 
   if ((await findKeyAddress(dataDir, createCommandLogger())) === nodeKey.address) return missingFiles
@@ -38,16 +42,26 @@ export async function describeKeyProblems(
 
 /** Only its variables can show that a stopped node doesn't use the key in its data directory. */
 function describeKeyVariable(dataDir: string, quiet: boolean): readonly string[] {
-  let env: Environment
-  try {
-    env = readEnvironment()
-  } catch (error) {
-    // A service's user can't read the operator's private .env, and that is no reason to go without a backup.
-    if (!(error instanceof ConfigError)) throw error
+  const env = tryReadEnvironment()
+  if (env === undefined) {
     return ['cannot use the .env in this directory. If it selects another key, that key is not included in the backup']
   }
-  const variable = KEY_VARIABLES.find((name) => (env[name] ?? '') !== '')
+  const variable = findKeyVariable(env)
   if (variable === undefined || quiet) return []
   if (variable === 'GP_KEYFILE' && isInsideDirectory(env[variable] ?? '', dataDir)) return []
   return [`the key in ${variable} is not included in the backup`]
+}
+
+function findKeyVariable(env: Environment | undefined): (typeof KEY_VARIABLES)[number] | undefined {
+  return KEY_VARIABLES.find((name) => (env?.[name] ?? '') !== '')
+}
+
+/** A service's user can't read the operator's private .env, and that is no reason to go without a backup. */
+function tryReadEnvironment(): Environment | undefined {
+  try {
+    return readEnvironment()
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error
+    return undefined
+  }
 }

@@ -83,6 +83,15 @@ describe('gossip-price backup', () => {
     }
   })
 
+  it("mentions a stopped node's missing key even with --quiet, unless a variable selects another one", async (t) => {
+    const { dataDir, directory, backUp } = await openNode(t)
+    await rm(join(dataDir, 'signing-key.json'))
+    assert.match((await backUp('--quiet')).stderr, /signing-key\.json/)
+
+    const env = { GP_DATADIR: dataDir, GP_KEYFILE: '/keys/signer.json' }
+    assert.deepEqual(await runCli(['backup', 'node.tar', '--quiet'], { directory, env }), SILENT_SUCCESS)
+  })
+
   it('hides no other warning with --quiet', async (t) => {
     const { backUp } = await openNode(t, { 'signing-key.json': '{}', 'old.tar': '' }, { '.env/not-a-file': '' })
     const { exitCode, stderr } = await backUp('--quiet')
