@@ -43,7 +43,7 @@ class Price:
     round: int
     """The number of the round: the Unix time divided by the round length, rounded down."""
     provisional: bool
-    """True if some of the round's statements have not been written to a database yet, so the price may still change."""
+    """True if some of the round's statements have not been stored in a database yet, so the price may still change."""
     id: str
     """The id of the signed statement, which is its EIP-712 digest."""
     source: str
