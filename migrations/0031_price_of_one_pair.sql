@@ -34,7 +34,7 @@ BEGIN
       -- An invalid row of a far-off round must not hide the others. But if this server's clock is behind, the real newest row must be
       -- found, so the search reaches past the cursor, which the nodes move by their clocks, and past the age that counts as current.
       limits AS MATERIALIZED (
-        SELECT network, now - stale_age AS earliest_time, floor(
+        SELECT network, now - stale_age AS earliest_time, now + stale_age AS latest_time, floor(
           extract(epoch FROM
             greatest(now, (SELECT max(final_until) FROM signer_quiet_periods WHERE network = networks.network))
               + greatest(interval '1 hour', 2 * stale_age)
@@ -44,7 +44,7 @@ BEGIN
       ),
       -- This is the rule of price_rounds. Postgres plans it twice, which would take too long with that view.
       last_prices AS NOT MATERIALIZED (
-        SELECT network, pair, median.*, time >= earliest_time AS is_current
+        SELECT network, pair, median.*, time >= earliest_time AS is_current, time > latest_time AS is_ahead
         FROM pairs
         JOIN limits USING (network)
         CROSS JOIN LATERAL (
@@ -61,13 +61,13 @@ BEGIN
           LIMIT 1
         ) AS median
       ),
-      -- Postgres computes this only for a stale pair.
-      current_networks AS MATERIALIZED (SELECT network FROM last_prices WHERE is_current)
+      -- Postgres computes this only for a stale pair. A price from the future is listed like a stale one, so that it spares the others.
+      current_networks AS MATERIALIZED (SELECT network FROM last_prices WHERE is_current AND NOT is_ahead)
       -- DISTINCT ON lets a reader's conditions on the network and the pair through, but keeps one on the price from being evaluated
       -- for the rows that are left out.
       SELECT DISTINCT ON (network, pair) * FROM last_prices AS listed
       WHERE CASE
-        WHEN is_current THEN true
+        WHEN is_current AND NOT is_ahead THEN true
         -- A dump turns this setting off. An error would fail its restore, if it has a materialized view over this one.
         WHEN NOT current_setting('check_function_bodies')::boolean THEN false
         WHEN NOT EXISTS (SELECT FROM current_networks) THEN true
@@ -95,10 +95,8 @@ LANGUAGE plpgsql STABLE STRICT PARALLEL SAFE
 AS $$
 BEGIN
   -- A long procedure sees prices from after its start, so this takes the running clock. In the view, that clock would keep Postgres
-  -- from inlining a reader's WITH query. A dump turns check_function_bodies off, and its restore must not fail.
-  IF observed_time > clock_timestamp() AND observed_time > clock_timestamp() + public.stale_price_age(network)
-    AND current_setting('check_function_bodies')::boolean
-  THEN
+  -- from inlining a reader's WITH query.
+  IF observed_time > clock_timestamp() AND observed_time > clock_timestamp() + public.stale_price_age(network) THEN
     RAISE EXCEPTION USING
       ERRCODE = 'GP002',
       MESSAGE = format(
