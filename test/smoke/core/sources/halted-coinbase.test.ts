@@ -62,6 +62,12 @@ async function setUp(t: TestContext, pairs: readonly string[], { isMock = false 
       disk = new NodeDisk({ clock, logger }, { directory })
       source = createSource()
     },
+    /** Restarts with GP_PRICEURL set to a mirror, which returns the same prices as Coinbase. */
+    restartWithMirror: (): void => {
+      t.mock.restoreAll()
+      const options = { sources: ['coinbase'], priceUrl: new URL(coinbase.url), settings }
+      source = createNetworkSource({ clock, logger }, { ...options, seriesStore: disk.priceSeries })
+    },
     /** Restarts with a file on which this SQL has run, and which is not repaired. */
     restartAfter: (sql: string): SqliteDatabase => {
       disk.close()
@@ -140,6 +146,13 @@ describe('a trading halt at Coinbase', () => {
       restart()
     }
     assert.deepEqual(refusals, [0, 0, 2, 2])
+  })
+
+  it('is forgotten by a node that restarts with another GP_PRICEURL', async (t) => {
+    const { run, restartWithMirror } = await setUp(t, ['ETH-USD', 'ETH-CHF'])
+    assert.deepEqual(await run(3), ['ETH-USD', 'ETH-CHF'])
+    restartWithMirror()
+    assert.deepEqual(await run(1), [])
   })
 
   it('is over for a node that was off for a week', async (t) => {
