@@ -1,5 +1,5 @@
 import { mapInParallel } from '../lib/async.ts'
-import { type Range, mergeRanges } from '../lib/ranges.ts'
+import { type Range, countBefore, mergeRanges } from '../lib/ranges.ts'
 import { DAY_MS, HOUR_MS } from '../lib/time.ts'
 import { getRoundAt } from '../protocol/statement.ts'
 import type * as Api from './client.d.ts'
@@ -130,7 +130,7 @@ function getRoundsBefore({ intervalMs }: KnownRounds, timeMs: number, maxAgeMs: 
 }
 
 function findLastPrice(oldestFirst: readonly Api.VerifiedPrice[], latestMs: number): Api.VerifiedPrice | undefined {
-  return oldestFirst.findLast(({ time }) => time.getTime() <= latestMs)
+  return oldestFirst[countBefore(oldestFirst, ({ time }) => time.getTime() > latestMs) - 1]
 }
 
 /** Detects the values that an empty spreadsheet cell turns into. */

@@ -19,3 +19,15 @@ export function mergeRanges(ranges: readonly Range[]): Range[] {
   }
   return merged
 }
+
+/** Finds the first integer in (`low`, `high`] that satisfies a predicate, by binary search. All larger ones must satisfy it too. */
+export function findFirstInteger(low: number, high: number, predicate: (value: number) => boolean): number {
+  if (high - low <= 1) return high
+  const middle = Math.floor((low + high) / 2)
+  return predicate(middle) ? findFirstInteger(low, middle, predicate) : findFirstInteger(middle, high, predicate)
+}
+
+/** Counts the items before the first one that satisfies a predicate, by binary search. All later ones must satisfy it too. */
+export function countBefore<T>(items: readonly T[], predicate: (item: T) => boolean): number {
+  return findFirstInteger(-1, items.length, (index) => predicate(items[index] as T))
+}
