@@ -34,13 +34,19 @@ BEGIN
       -- An invalid row of a far-off round must not hide the others. But if this server's clock is behind, the real newest row must be
       -- found, so the search reaches past the cursor, which the nodes move by their clocks, and past the age that counts as current.
       limits AS MATERIALIZED (
-        SELECT network, now - stale_age AS earliest_time, now + stale_age AS latest_time, floor(
+        SELECT network, now - stale_age AS earliest_time, greatest(now, last_report) + stale_age AS latest_time, floor(
           extract(epoch FROM
             greatest(now, (SELECT max(final_until) FROM signer_quiet_periods WHERE network = networks.network))
               + greatest(interval '1 hour', 2 * stale_age)
           ) / interval_seconds
         )::bigint AS last_round
-        FROM networks, stale_price_age(network) AS stale_age, greatest(statement_timestamp(), transaction_timestamp()) AS now
+        FROM networks, stale_price_age(network) AS stale_age, greatest(statement_timestamp(), transaction_timestamp()) AS now,
+          -- In a long procedure, "now" stands still while prices arrive, but the nodes' reports show how far this server's clock has run.
+          -- While a dump is restored, they show the clock of another server, so they don't count.
+          LATERAL (
+            SELECT max(reported_time) AS last_report FROM signer_quiet_periods
+            WHERE network = networks.network AND current_setting('check_function_bodies')::boolean
+          ) AS reports
       ),
       -- This is the rule of price_rounds. Postgres plans it twice, which would take too long with that view.
       last_prices AS NOT MATERIALIZED (
