@@ -3,12 +3,9 @@ import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { appendFile, chmod, mkdir, readFile, readdir, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
 import { describe, it } from 'node:test'
 import { zstdCompressSync } from 'node:zlib'
-import { connectDatabase } from '../../../../../src/db/connection/connection.ts'
 import { DUMP_END } from '../../../../../src/db/dump/read-dump.ts'
-import { writeDump } from '../../../../../src/db/dump/write-dump.ts'
 import { firstVersion } from '../../../../helpers/agreements/members/version-chains.ts'
 import { openMergeShell } from '../../../../helpers/cli/merge-shell.ts'
 import { STATIC_MEMBERS, mockRunningNode } from '../../../../helpers/cli/mock-node.ts'
@@ -17,20 +14,15 @@ import { runCli, runProcess } from '../../../../helpers/cli/run-cli.ts'
 import { readTables } from '../../../../helpers/db/backup-shell.ts'
 import { WITHOUT_POOLER, startPooler } from '../../../../helpers/db/pgbouncer.ts'
 import { query } from '../../../../helpers/db/postgres-server.ts'
-import { type TestDatabase, createTestDatabase, startOwnPostgres } from '../../../../helpers/db/postgres.ts'
+import { dump } from '../../../../helpers/db/dump.ts'
+import { createTestDatabase, startOwnPostgres } from '../../../../helpers/db/postgres.ts'
 import { openPriceTable } from '../../../../helpers/db/price-tables.ts'
 import { createDatabase, getId, readIds, rowAt } from '../../../../helpers/db/short-history.ts'
 import { alice, bob, carol, testSigner } from '../../../../helpers/protocol/statements.ts'
 import { SIGNERS } from '../../../../helpers/protocol/timestamped-days.ts'
-import { RecordingLogger } from '../../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
 
 const STRANGER = testSigner(91)
-
-async function dump({ url }: TestDatabase): Promise<string> {
-  await using client = await connectDatabase({ logger: new RecordingLogger() }, url)
-  return await text(writeDump(client))
-}
 
 describe('gossip-price merge', () => {
   it('chooses the same node as verify beside nodes of two networks', async (t) => {
