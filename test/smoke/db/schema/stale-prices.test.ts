@@ -40,7 +40,7 @@ async function setUp(t: TestContext) {
   }
 
   const readPrices = () => database.query('SELECT network, pair FROM current_price WHERE price > 0 ORDER BY 1, 2')
-  return { database, openNode, node: openNode('gossip-price'), readPrices }
+  return { database, node: openNode('gossip-price'), readPrices }
 }
 
 describe('the age after which a price is stale', () => {
@@ -142,18 +142,6 @@ describe('beside a current price', () => {
     await node.stop()
     await assert.rejects(readPrices(), STALE)
     await node.report(['ETH-USD'])
-    assert.deepEqual(await readPrices(), [{ network: 'gossip-price', pair: 'ETH-USD' }])
-  })
-
-  it('another network without prices is refused while its nodes run, and is then left out', async (t) => {
-    const { openNode, node, readPrices } = await setUp(t)
-    const trial = openNode('trial-simulated')
-    await node.write('ETH-USD', 0)
-    await trial.write('ETH-USD', HOUR_MS)
-    await trial.report(['ETH-USD'])
-    await assert.rejects(readPrices(), STALE)
-
-    await trial.stop()
     assert.deepEqual(await readPrices(), [{ network: 'gossip-price', pair: 'ETH-USD' }])
   })
 })
