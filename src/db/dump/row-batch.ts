@@ -24,6 +24,13 @@ export function isPriceTable(table: HistoryTable): table is 'prices' | 'equivoca
   return table === 'prices' || table === 'equivocations'
 }
 
+/** The data of release 5.0 and earlier has this column, at this position. Its values were never used. */
+export const DROPPED_COLUMN = { table: 'signer_quiet_periods', name: 'since_time', index: 3 } as const
+
+export function isDroppedColumn(table: string, name: string): boolean {
+  return table === DROPPED_COLUMN.table && name === DROPPED_COLUMN.name
+}
+
 /** The lines of a source are not decoded. In this encoding, each character of a string stands for one byte. */
 export const RAW_BYTES = 'latin1'
 

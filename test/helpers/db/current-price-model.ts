@@ -65,13 +65,14 @@ interface Expectation {
   readonly result: readonly Row[] | typeof STALE
 }
 
+const getNames = ({ network, pair }: NewestPrice): Row => [network.network, pair]
+const refuseStale = (shown: readonly NewestPrice[], toRow: (price: NewestPrice) => Row) =>
+  shown.every(({ isCurrent }) => isCurrent) ? shown.map(toRow) : STALE
+
 function* listExpectations(history: readonly RandomNetwork[]): Generator<Expectation> {
   const prices = history.flatMap((network) => PAIRS.flatMap((pair) => findNewestPrice(network, pair) ?? []))
   const current = prices.filter(({ isCurrent }) => isCurrent)
   const listed = prices.filter((price) => isListed(price, current))
-  const getNames = ({ network, pair }: NewestPrice): Row => [network.network, pair]
-  const refuseStale = (shown: readonly NewestPrice[], toRow: (price: NewestPrice) => Row) =>
-    shown.every(({ isCurrent }) => isCurrent) ? shown.map(toRow) : STALE
 
   yield { text: 'SELECT network, pair FROM current_price', result: listed.map(getNames) }
   yield { text: 'SELECT network, pair FROM current_price WHERE price > 0', result: refuseStale(listed, getNames) }
@@ -98,6 +99,9 @@ async function runQuery(client: Client, { text, values = [] }: Expectation): Pro
   }
 }
 
+const sort = (result: Expectation['result']) =>
+  result === STALE ? result : result.map((row) => JSON.stringify(row)).toSorted()
+
 interface ComparisonOptions {
   readonly seed: number
   readonly historyCount: number
@@ -115,8 +119,6 @@ export async function compareWithModel(database: TestDatabase, options: Comparis
   await client.query(`SET plan_cache_mode = force_${options.plans}_plan`)
 
   const random = seededRandom(options.seed)
-  const sort = (result: Expectation['result']) =>
-    result === STALE ? result : result.map((row) => JSON.stringify(row)).toSorted()
   for (let index = 0; index < options.historyCount; index++) {
     const history = inventHistory(random)
     await client.query('BEGIN')

@@ -1,4 +1,5 @@
 import { Client } from 'pg'
+import { query } from './postgres-server.ts'
 
 /** The number of rows per round and pair. The SQL in {@link INSERT_ROWS} hard-codes the same number. */
 const PROPOSERS = 5
@@ -47,6 +48,26 @@ export async function fillLargeTable(
   } finally {
     await client.end()
   }
+}
+
+/**
+ * Adds pairs with a single row to a large table with one network: NEW-USD in its newest round, and in its oldest round OLD-USD and
+ * the ETH-USD of the network `old-simulated`. The statistics don't know them, as with the sample of a really large table.
+ */
+export async function addRarePairs(url: string): Promise<void> {
+  await query(
+    url,
+    `INSERT INTO networks SELECT 'old-simulated', interval_seconds FROM networks;
+     WITH oldest AS (SELECT * FROM prices ORDER BY round LIMIT 1), newest AS (SELECT * FROM prices ORDER BY round DESC LIMIT 1)
+     INSERT INTO prices
+     SELECT changed.* FROM (
+       SELECT ROW(newest.*)::prices AS original, network, 'NEW-USD' AS pair FROM newest
+       UNION ALL SELECT ROW(oldest.*)::prices, network, 'OLD-USD' FROM oldest
+       UNION ALL SELECT ROW(oldest.*)::prices, 'old-simulated', 'ETH-USD' FROM oldest
+     ) AS rare, jsonb_populate_record(
+       original, jsonb_build_object('network', network, 'pair', pair, 'id', '0x' || repeat(md5(network || pair), 2))
+     ) AS changed`,
+  )
 }
 
 /** Lists the table's constraints. Checks and foreign keys get NOT VALID, so that adding them again skips the existing rows. */
