@@ -6,6 +6,7 @@ import { describe, it } from 'node:test'
 import { parse, parseAllDocuments, stringify } from 'yaml'
 import { requireConfig } from '../../../src/config/config.ts'
 import { VERSION } from '../../../src/version.ts'
+import { saveNetworks } from '../../helpers/agreements/members/half-signed.ts'
 import { ROOT, readRepositoryFile } from '../../helpers/documents.ts'
 import { temporaryDirectory } from '../../helpers/temporary-directory.ts'
 import { skipUnless } from '../../helpers/required-tools.ts'
@@ -215,10 +216,28 @@ describe('the Helm chart', { skip }, () => {
     }
   })
 
-  it('tells a member that its prices are simulated, and names the real network of other nodes', () => {
+  it('tells a member that its prices are simulated', () => {
     const member = getEnv(render({ ...MEMBER, simulate: true }), 'signer')
     assert.deepEqual([member['GP_SOURCE'], member['GP_NETWORK']], ['simulated', undefined])
-    assert.equal(getEnv(render(), 'signer')['GP_NETWORK'], 'gossip-price')
+  })
+
+  it('names the default network for the bootstrap node, and for a signer only if it has to leave a simulation', async (t) => {
+    const manifests = render()
+    assert.equal(getEnv(manifests, 'bootstrap')['GP_NETWORK'], 'gossip-price')
+    assert.equal(getEnv(manifests, 'signer')['GP_NETWORK'], undefined)
+
+    const { command, args } = getWorkloads(manifests)['signer'].template.spec.containers[0]
+    const [shell, ...shellArgs] = [...command, ...args].map((word) =>
+      word.replace('/app/entrypoint.sh', 'echo "$GP_NETWORK"'),
+    )
+    const GP_DATADIR = await temporaryDirectory(t)
+    const start = (env = {}) =>
+      spawnSync(shell, shellArgs, { env: { PATH: process.env['PATH'], GP_DATADIR, ...env }, encoding: 'utf8' }).stdout
+    assert.equal(start(), ' node\n')
+    await saveNetworks(GP_DATADIR, 'shop-simulated', 'shop')
+    assert.deepEqual([start(), start({ GP_NETWORK: 'shop' })], ['gossip-price node\n', 'shop node\n'])
+    await saveNetworks(GP_DATADIR, 'shop', 'shop-simulated')
+    assert.equal(start(), ' node\n')
   })
 
   it('gives two releases different names, even if their own names are long', () => {
