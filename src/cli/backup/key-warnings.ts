@@ -21,7 +21,7 @@ const KEY_VARIABLES = ['GP_PRIVATEKEY', 'GP_KEYFILE', 'GP_REMOTESIGNER'] as cons
  */
 export async function describeKeyProblems(
   dataDir: string,
-  nodeKey: NodeConnection['key'],
+  nodeKey: NodeConnection['key'] | undefined,
   { quiet = false },
 ): Promise<readonly string[]> {
   const { file } = getKeyFiles(dataDir)

@@ -73,8 +73,8 @@ export async function findDataDirectory({ dataDir }: DataDirFlags): Promise<stri
 }
 
 async function queryLocalNode(directory: string): Promise<LocalNode> {
-  const { network, isOpen = false, databaseUrl } = await createControlClient(directory).connection()
-  return { directory, network, isOpen, databaseUrl: databaseUrl ?? (await findSavedDatabaseUrl(directory)) }
+  const connection = await createControlClient(directory).connection()
+  return { ...connection, directory, databaseUrl: connection.databaseUrl ?? (await findSavedDatabaseUrl(directory)) }
 }
 
 async function findSavedDatabaseUrl(directory: string): Promise<string | undefined> {

@@ -30,7 +30,7 @@ export async function findLocalSigners(flags: DatabaseFlags & TrustFlags, url: s
     return { error: permissionError?.message ?? `${problem}: select one with --data-dir, or pass --signers or --pin` }
   }
   const { directory: dataDir, network } = node
-  if (node.isOpen === true) return { dataDir, network, trusted: { ...TRUST_ANYONE, network } }
+  if (node.isOpen) return { dataDir, network, trusted: { ...TRUST_ANYONE, network } }
 
   const membership = await createControlClient(dataDir).getMembership()
   const { state, version, current, interval: intervalMs } = membership

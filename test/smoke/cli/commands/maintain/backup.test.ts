@@ -17,7 +17,10 @@ import { readRepositoryFile } from '../../../../helpers/documents.ts'
 import { alice, dave, price } from '../../../../helpers/protocol/statements.ts'
 import { temporaryDirectory } from '../../../../helpers/temporary-directory.ts'
 
-const KEY_FILES = { 'signing-key.json': '{}', 'signing-key.password': 'secret' }
+const KEY_FILES = {
+  'signing-key.json': JSON.stringify({ address: alice.address.slice(2) }),
+  'signing-key.password': 'secret',
+}
 
 /** A stopped node that has used this database, and a directory for its backups. */
 async function openNode(t: TestContext, { url }: TestDatabase) {

@@ -73,6 +73,13 @@ describe('gossip-price backup', () => {
     }
   })
 
+  it('warns if the running node knows that prices are missing, even with --quiet, and still succeeds', async (t) => {
+    const { dataDir, directory, backUp } = await openNode(t, WITH_ALICE_KEY)
+    await mockRunningNode(t, dataDir, { missingPrices: 'the days from 2026-01-01 are gone' })
+    const { exitCode, stderr } = await backUp('--quiet')
+    assert.deepEqual([exitCode, stderr.includes('2026-01-01'), await readdir(directory)], [0, true, ['node.tar']])
+  })
+
   it('hides with --quiet that the key is elsewhere, but not that it is lost', async (t) => {
     for (const isManaged of [false, true]) {
       const { dataDir, backUp } = await openNode(t)
