@@ -21,6 +21,7 @@ import { PeekableStream } from '../../lib/peekable-stream.ts'
 import { BackupError } from './backup-error.ts'
 import { openInput } from './open-input.ts'
 import { readPostgresFolder, readTarRows } from './postgres-copy.ts'
+import type { BackupListeners } from './read-backup.ts'
 import { gunzipIfCompressed } from './tar-stream.ts'
 import { BLOCK_SIZE, isTarHeader } from './tar-tail.ts'
 
@@ -40,7 +41,7 @@ const OTHER_FORMATS = [
   { start: /^425a683/, problem: 'compressed with bzip2', command: 'bzip2 -dc' },
 ] as const
 
-export interface SourceOptions extends DumpOptions {
+export interface SourceOptions extends DumpOptions, BackupListeners {
   readonly logger: Logger
   /** Called with the number of bytes that have been read from a file, and with its size if that is known. */
   readonly onRead: (byteCount: number, totalBytes: number | undefined) => void
@@ -99,7 +100,7 @@ async function* readFileRows(chunks: AsyncIterable<Buffer>, options: SourceOptio
 
   if (startsWith(CUSTOM_FORMAT) || startsWith(`${TABLE_OF_CONTENTS}\0`))
     yield* readDump(convertDump([], content), options)
-  else if (isTarHeader(start)) yield* readTarRows(content, options.warn)
+  else if (isTarHeader(start)) yield* readTarRows(content, options)
   else yield* readDump(content, options)
 }
 

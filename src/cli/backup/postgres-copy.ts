@@ -14,6 +14,7 @@ import { getErrorCode, getErrorMessage } from '../../lib/errors.ts'
 import { deleteAfterUse } from '../output/drafts.ts'
 import { BackupError, USE_ANOTHER_BACKUP } from './backup-error.ts'
 import { POSTGRES_CONTROL_FILE, POSTGRES_DATA } from './postgres-files.ts'
+import type { BackupListeners } from './read-backup.ts'
 import { unpackItems } from './restore-draft.ts'
 import { readBackupRows } from './saved-prices.ts'
 
@@ -50,17 +51,14 @@ class TemporaryCopy implements Disposable {
 }
 
 /** Yields the rows in an uncompressed backup of any release. */
-export async function* readTarRows(
-  tar: AsyncIterable<Buffer>,
-  warn: (message: string) => void,
-): AsyncGenerator<RowBatch> {
+export async function* readTarRows(tar: AsyncIterable<Buffer>, listeners: BackupListeners): AsyncGenerator<RowBatch> {
   using copy = new TemporaryCopy()
   const items = unpackItems(tar, () => copy.getPath(), {
-    warn,
+    ...listeners,
     isSkipped: (path) => !path.startsWith(`${POSTGRES_DATA}/`),
   })
   try {
-    yield* readBackupRows(items, () => copy.readRows(), { warn })
+    yield* readBackupRows(items, () => copy.readRows(), listeners)
   } catch (error) {
     throw explainLackOfRoom(error)
   }

@@ -85,7 +85,9 @@ describe('a backup of a node with its own Postgres', () => {
     const { stderr } = await run('restore', 'node.tar', '--data-dir', 'new')
     assert.match(stderr, /gossip-price merge node\.tar.*Start the node/s)
     await writeFile(join(directory, 'node.tgz'), gzipSync(await readFile(join(directory, 'node.tar'))))
-    assert.equal((await run('merge', 'node.tgz', '--database', live.url, '--unchecked')).exitCode, 0)
+    const merged = await run('merge', 'node.tgz', '--database', live.url, '--unchecked')
+    assert.equal(merged.exitCode, 0)
+    assert.match(merged.stdout, /backup was made at \d{4}-/)
     assert.equal((await readIds(live)).length, 2)
   })
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
-import { chmod, readFile, readdir, rm, stat, symlink } from 'node:fs/promises'
+import { execFileSync } from 'node:child_process'
+import { chmod, readFile, readdir, rm, stat, symlink, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { mockRunningNode } from '../../../../helpers/cli/mock-node.ts'
@@ -135,6 +136,34 @@ describe('gossip-price restore', () => {
       assert.match(stderr, /conflicting prices/)
       if (flags.length === 0) assert.deepEqual(await readFiles(join(directory, 'new')), await readFiles(dataDir))
     }
+  })
+
+  it('says how old the backup is, whatever the time of its file is', async (t) => {
+    const { dataDir, run, backUp } = await openNode(t)
+    t.mock.timers.enable({ apis: ['Date'], now: Date.UTC(2026, 0, 31, 4, 55) })
+    await backUp()
+    t.mock.timers.setTime(Date.UTC(2026, 2, 30, 12))
+    for (const flags of [['new'], ...['all', 'key', 'database'].map((part) => [dataDir, '--replace', part])]) {
+      const { stderr } = await run('restore', 'node.tar', '--data-dir', ...flags)
+      assert.match(stderr, /2026-01-31T04:55:00Z, 58 days/, flags.join(' '))
+    }
+  })
+
+  it("gives the time of the newest file if the tar doesn't record its own", async (t) => {
+    const { dataDir, directory, run } = await openNode(t, {
+      'peer-key': '',
+      'signing-key.json': '{}',
+      'signers.txt': '',
+    })
+    for (const [name, year] of [
+      ['peer-key', 2020],
+      ['signers.txt', 2022],
+      ['signing-key.json', 2021],
+    ] as const) {
+      await utimes(join(dataDir, name), 0, new Date(Date.UTC(year, 0)))
+    }
+    execFileSync('tar', ['-cf', join(directory, 'node.tar'), '-C', dataDir, '.'])
+    assert.match((await run('restore', 'node.tar', '--data-dir', 'new')).stderr, /newest file.*2022-01-01T00:00:00Z/)
   })
 
   it("doesn't take the variables of a node that it replaces for the backup's", async (t) => {
