@@ -22,9 +22,11 @@ export interface LocalSigners {
 export async function findLocalSigners(flags: DatabaseFlags & TrustFlags, url: string): Promise<Result<LocalSigners>> {
   const database = describeDatabase(url)
   const { nodes, permissionError } = await findRunningNodes(getSearchDirectories(flags))
-  const node = nodes
+  const candidates = nodes
     .filter(({ databaseUrl }) => databaseUrl !== undefined && isSameDatabase(describeDatabase(databaseUrl), database))
-    .find(({ network }) => network === (flags.network ?? network))
+    .filter(({ network }) => network === (flags.network ?? network))
+  // If several networks share the database, the role tells their nodes apart.
+  const node = candidates.find(({ databaseUrl = '' }) => describeDatabase(databaseUrl) === database) ?? candidates[0]
   if (node === undefined) {
     const problem = `the signers are unknown, because no node of ${flags.network ?? 'any network'} on this machine writes to ${database}`
     return { error: permissionError?.message ?? `${problem}: select one with --data-dir, or pass --signers or --pin` }

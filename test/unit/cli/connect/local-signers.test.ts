@@ -16,12 +16,16 @@ it('verify and merge trust the local node that writes to the database, in the se
   const databaseUrl = DATABASE_URL.replace('reader', 'writer')
   await mockRunningNode(t, join(dataDir, 'second'), { databaseUrl, membership: STATIC_MEMBERS })
 
-  async function findQuorum(network: string, url = DATABASE_URL) {
-    const local = await findLocalSigners({ dataDir, network }, url)
+  async function findQuorum(network: string | undefined, url = DATABASE_URL) {
+    const local = await findLocalSigners({ dataDir, ...(network && { network }) }, url)
     return isErr(local) ? 'no node' : [local.network, local.members?.quorum]
   }
   assert.deepEqual(await findQuorum('test-network'), ['test-network', 3])
   assert.deepEqual(await findQuorum('open'), ['open', undefined])
+  assert.deepEqual(await findQuorum(undefined, databaseUrl), ['test-network', 3])
+  for (const role of ['reader', 'auditor']) {
+    assert.deepEqual(await findQuorum(undefined, DATABASE_URL.replace('reader', role)), ['open', undefined])
+  }
   assert.equal(await findQuorum('third'), 'no node')
   assert.equal(await findQuorum('test-network', `${DATABASE_URL}_other`), 'no node')
 })
