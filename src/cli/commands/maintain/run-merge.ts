@@ -98,8 +98,8 @@ export function describeMerge(result: MergeResult): readonly string[] {
   }
   if (networksWithGap.length > 0) {
     lines.push(
-      `The source begins after the first open round of ${formatList(networksWithGap)}, so the cursor of final rounds stays. ` +
-        'Merge a source that also has the rounds in between.',
+      `The source is missing prices after the first open round of ${formatList(networksWithGap)}, so the cursor of final rounds stays. ` +
+        'Merge a source that has them, such as a backup from before old days were deleted.',
     )
   }
   if (leftOut.some(({ table }) => isPriceTable(table))) {
