@@ -75,9 +75,15 @@ describe('a backup of a node with its own Postgres', () => {
     ])
   })
 
-  it('gets the URL from the running node, is silent with --quiet, and can be merged', async (t) => {
+  it('gets the URL from the running node, is silent with --quiet, and can be merged despite generated columns', async (t) => {
     const [original, live] = [await createDatabase(t, [rowAt(0)]), await createDatabase(t, [rowAt(1)])]
-    await original.query('CREATE TABLE orders ()')
+    // Postgres computes a generated column again, so a dump must have neither its name nor its values.
+    await original.query(`
+      CREATE TABLE orders ();
+      ALTER TABLE prices ADD dropped text, ADD cents numeric GENERATED ALWAYS AS (price * 100) STORED, ADD note text DEFAULT 'kept';
+      ALTER TABLE prices DROP dropped;
+      ALTER TABLE networks ADD label text GENERATED ALWAYS AS (upper(network)) STORED`)
+    await live.query('ALTER TABLE prices ADD note text, ADD cents numeric GENERATED ALWAYS AS (price * 100) STORED')
     const { dataDir, directory, run, backUp } = await openNode(t, original)
     await mockRunningNode(t, dataDir, { databaseUrl: original.url })
     assert.deepEqual(await backUp('', '--quiet'), { exitCode: 0, stdout: '', stderr: '' })
@@ -88,7 +94,10 @@ describe('a backup of a node with its own Postgres', () => {
     const merged = await run('merge', 'node.tgz', '--database', live.url, '--unchecked')
     assert.equal(merged.exitCode, 0)
     assert.match(merged.stdout, /backup was made at \d{4}-/)
-    assert.equal((await readIds(live)).length, 2)
+    assert.deepEqual(await live.query('SELECT note, cents = price * 100 AS computed FROM prices ORDER BY round'), [
+      { note: 'kept', computed: true },
+      { note: null, computed: true },
+    ])
   })
 
   it('saves the keys without replacing a backup, if the database is down, is another one, or fails halfway', async (t) => {
