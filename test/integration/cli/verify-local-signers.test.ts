@@ -9,6 +9,7 @@ import { defer } from '../../helpers/defer.ts'
 import { createTestDatabase } from '../../helpers/db/postgres.ts'
 import { priceRow } from '../../helpers/db/price-rows.ts'
 import { openPriceTable } from '../../helpers/db/price-tables.ts'
+import { NODE_KEY } from '../../helpers/cli/mock-node.ts'
 import { RecordingLogger } from '../../helpers/recorders.ts'
 import { runCli } from '../../helpers/cli/run-cli.ts'
 import { signDay } from '../../helpers/protocol/signed-days.ts'
@@ -43,7 +44,7 @@ async function startLocalNode(t: TestContext, control: TestControl | undefined, 
   const directory = await temporaryDirectory(t)
   const dataDir = join(directory, '.gossip-price/node1')
   await mkdir(dataDir, { recursive: true })
-  const connection = { network: NETWORK, databaseUrl: database.url }
+  const connection = { network: NETWORK, databaseUrl: database.url, key: NODE_KEY }
   const server = await startControlServer(
     { logger: new RecordingLogger() },
     { directory: dataDir, control, connection, getRowQuorum },

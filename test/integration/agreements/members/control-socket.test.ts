@@ -7,6 +7,7 @@ import { json } from 'node:stream/consumers'
 import { type TestContext, describe, it } from 'node:test'
 import { createControlClient, startControlServer } from '../../../../src/agreements/members/control-socket.ts'
 import { defer } from '../../../helpers/defer.ts'
+import { NODE_KEY } from '../../../helpers/cli/mock-node.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
 import { TestControl } from '../../../helpers/agreements/members/test-membership.ts'
@@ -14,7 +15,7 @@ import { TestControl } from '../../../helpers/agreements/members/test-membership
 async function serve(t: TestContext, directory: string) {
   const logger = new RecordingLogger()
   const control = new TestControl()
-  const connection = { network: 'acme-eth', databaseUrl: 'postgres://a:b@db/prices' }
+  const connection = { network: 'acme-eth', databaseUrl: 'postgres://a:b@db/prices', key: NODE_KEY }
   const server = await startControlServer({ logger }, { directory, control, connection })
   defer(t, () => server.close())
   return { control, logger, server, client: createControlClient(directory) }

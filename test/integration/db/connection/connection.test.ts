@@ -11,6 +11,7 @@ import { freePorts } from '../../../helpers/ports.ts'
 import { createTestDatabase } from '../../../helpers/db/postgres.ts'
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { allowOldPrices, openPriceTable } from '../../../helpers/db/price-tables.ts'
+import { NODE_KEY } from '../../../helpers/cli/mock-node.ts'
 import { RecordingLogger } from '../../../helpers/recorders.ts'
 import { runCli } from '../../../helpers/cli/run-cli.ts'
 import { temporaryDirectory } from '../../../helpers/temporary-directory.ts'
@@ -114,7 +115,7 @@ it('commands use the database and network of the local node, without a password 
   }
   const node = join(directory, '.gossip-price', 'node1')
   await mkdir(node, { recursive: true })
-  const connection = { network: 'other', databaseUrl: database.url }
+  const connection = { network: 'other', databaseUrl: database.url, key: NODE_KEY }
   const server = await startControlServer({ logger }, { directory: node, control: new TestControl(), connection })
   defer(t, () => server.close())
   assert.deepEqual(await runPrices(), ['other'])
