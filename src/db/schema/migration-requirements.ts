@@ -108,7 +108,9 @@ export function explainMissingPrivilege(privileges: Privileges, url: string): st
   }
   if (canCreateTables) return undefined
   return (
-    `The tables in ${database} are missing or out of date, and the role ${role} may not create tables. As an administrator, ` +
-    `run \`GRANT CREATE ON SCHEMA public TO ${role}\` in that database. Or ${runMigrate} with a role that has that privilege.`
+    `The tables in ${database} are missing or out of date, and the role ${role} may not create tables. If you use separate ` +
+    `roles, ${runMigrate} as prices_migrator, and then the other role files: see "Roles" in docs/database-administration.md. ` +
+    `Only if ${role} should own the tables, and so be able to delete prices, have an administrator run ` +
+    `\`GRANT CREATE ON SCHEMA public TO ${role}\` in that database.`
   )
 }

@@ -125,6 +125,16 @@ describe('a backup of a node with its own Postgres', () => {
     assert.ok(existsSync(join(directory, 'new/signing-key.json')))
   })
 
+  it("sends a writer's role to prices_migrator before it mentions the privilege to own the tables", async (t) => {
+    const [original, empty] = [await createDatabase(t, [rowAt(0)]), await createTestDatabase(t, { migrated: false })]
+    const { run, backUp } = await openNode(t, original)
+    await backUp()
+    const writer = await empty.createRole()
+    const { exitCode, stderr } = await run('restore', 'node.tar', '--data-dir', 'new', '--database', writer.url)
+    assert.equal(exitCode, 1)
+    assert.deepEqual(stderr.match(/prices_migrator|GRANT CREATE/g), ['prices_migrator', 'GRANT CREATE'])
+  })
+
   it('restores nothing if the database has prices or the backup is corrupt, and fails if rows are left out', async (t) => {
     const [original, empty] = [await createDatabase(t, [rowAt(0)]), await createTestDatabase(t)]
     const { directory, run, backUp } = await openNode(t, original)
