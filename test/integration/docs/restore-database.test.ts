@@ -108,7 +108,10 @@ describe('sql/restore-database.sh', { skip, timeout: 480_000 }, () => {
   for (const [name, { backUp, restore, merge, mergeDump }] of Object.entries(RECIPES)) {
     it(`has a dump that can be merged with ${name}`, async (t) => {
       const { shell, url } = await loseServer(t, backUp)
-      await shell.succeed(`backup=prices.dump\n${mergeDump.trim()} --signers anyone`, url)
+      await shell.succeed(
+        `backup=${name === 'Compose' ? '.' : 'prices.dump'}\n${mergeDump.trim()} --signers anyone`,
+        url,
+      )
       assert.deepEqual(await query(url, 'SELECT network FROM networks'), [{ network: 'backed-up' }])
     })
 
@@ -121,7 +124,8 @@ describe('sql/restore-database.sh', { skip, timeout: 480_000 }, () => {
       assert.deepEqual(await listDatabases(url), ['prices', 'restored'])
 
       await writeFile(shell.dump, dump)
-      await shell.succeed(restore, url)
+      const onNewServer = await shell.run(restore, url)
+      assert.deepEqual([onNewServer.exitCode, onNewServer.stderr.includes('replaced_')], [0, false], onNewServer.stderr)
       await assertReaderCanRead(url, 'first')
 
       const application = new Client({ connectionString: url })
@@ -129,7 +133,7 @@ describe('sql/restore-database.sh', { skip, timeout: 480_000 }, () => {
       await application.connect()
       defer(t, () => application.end())
       await query(url, "ALTER ROLE prices_reader PASSWORD 'second'; INSERT INTO networks VALUES ('newer', 600)")
-      await shell.succeed(restore, url)
+      assert.match((await shell.run(restore, url)).stderr, /replaced_2/)
       await assertReaderCanRead(url, 'second')
       assert.deepEqual(await listDatabases(url), ['prices', 'replaced_1', 'replaced_2', 'restored'])
       assert.equal((await query(replaceDatabaseName(url, 'replaced_2'), 'SELECT FROM networks')).length, 2)
