@@ -18,7 +18,7 @@ const GUIDE = new Document('docs/docker-compose.md')
 const SIMULATE = 'export COMPOSE_PROFILES=simulate\n'
 const START = SIMULATE + GUIDE.getBlock('## Start the cluster')
 const BACK_UP = GUIDE.getBlock('## Back up the cluster').trim()
-const CRON_BACKUP = GUIDE.getBlock('Add these lines to your crontab').replace('0 3 * * *', '').replace('/path/to/', '')
+const CRON_BACKUP = GUIDE.getBlock('Add these lines to your crontab').replace('55 4 * * *', '').replace('/path/to/', '')
 const RESTORE = GUIDE.getBlock('## Restore the cluster').replace('backups/FOLDER\n', '')
 const RECIPES = new Document('docs/compose-recipes.md')
 const CREATE_READER = RECIPES.getBlock('## Connect an application')

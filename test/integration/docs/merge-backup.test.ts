@@ -54,6 +54,16 @@ describe('making a backup with the commands from the manual', { skip, timeout: 4
     assert.equal(existsSync(dump), false)
   })
 
+  it("dumps an application's schema with the role that the manual names", async (t) => {
+    const { succeed } = await openShell(t)
+    // Roles belong to the whole server.
+    const { url } = await startOwnPostgres(t)
+    const [createRole = ''] = /CREATE ROLE prices_backup[^`]*/.exec(MANUAL.text) ?? []
+    await query(url, `CREATE SCHEMA shop; CREATE TABLE shop.orders (id serial); ${createRole} PASSWORD 'secret'`)
+    await succeed('gossip-price migrate', url)
+    await succeed(BACK_UP, Object.assign(new URL(url), { username: 'prices_backup', password: 'secret' }).href)
+  })
+
   it('needs to read only our tables in a database that another application shares', async (t) => {
     const { succeed } = await openShell(t)
     const [original, restored] = [await createHistory(t), await createTestDatabase(t)]

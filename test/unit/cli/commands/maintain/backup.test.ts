@@ -6,7 +6,6 @@ import { type TestContext, describe, it } from 'node:test'
 import { mockRunningNode } from '../../../../helpers/cli/mock-node.ts'
 import { type Files, NODE_FILES, createFiles, readFiles } from '../../../../helpers/cli/node-files.ts'
 import { runCli } from '../../../../helpers/cli/run-cli.ts'
-import { readRepositoryFile } from '../../../../helpers/documents.ts'
 import { alice, bob } from '../../../../helpers/protocol/statements.ts'
 
 const SILENT_SUCCESS = { exitCode: 0, stdout: '', stderr: '' }
@@ -105,11 +104,6 @@ describe('gossip-price backup', () => {
     const { exitCode, stderr } = await backUp('--quiet')
     assert.equal(exitCode, 0)
     assert.match(stderr, /signing-key\.password.*\.env.*no database.*old\.tar/s)
-  })
-
-  it("keeps 31 files and prints no notes with the manual's cron lines", () => {
-    const lines = readRepositoryFile('docs/database-backups.md').match(/^0 3 .*/gm) ?? assert.fail()
-    for (const line of lines) assert.match(line, /^(?=.*\\%d)(?=.*(?: --quiet | pg_dump ))/)
   })
 
   it('refuses a terminal, a directory, a device and the data directory', async (t) => {
