@@ -44,6 +44,7 @@ async function setUp(t: TestContext, pairs: readonly string[], { isMock = false 
     clock,
     logger,
     getSource: () => source,
+    setPrice: (pair: string, price: string) => coinbase.setPrice(pair, price),
     /** Each version of a network has its own settings object. */
     changePairs: (newPairs: readonly string[]) => void (current = { ...current, pairs: newPairs }),
     /** Fetches the prices every 30 minutes, and returns the pairs that the last response refuses. */
@@ -114,6 +115,19 @@ describe('a trading halt at Coinbase', () => {
     )
   })
 
+  it('is not the cause if a rate between two coins rests, but any stuck national currency or stablecoin is refused', async (t) => {
+    const money = ['ETH-CHF', 'ETH-JPY', 'ETH-USDT', 'ETH-DAI', 'BTC-EURC', 'BTC-XSGD']
+    const { run } = await setUp(t, ['ETH-ADA', 'ETH-SOL', 'ETH-AUDIO', 'ETH-WBTC', 'BTC-PAXG', ...money])
+    assert.deepEqual(await run(3, ['ETH-USD', 'BTC-USD']), money)
+    assert.deepEqual(await run(3, ['BTC-USD', ...money]), [
+      'ETH-ADA',
+      'ETH-SOL',
+      'ETH-AUDIO',
+      'ETH-WBTC',
+      ...money.slice(0, 4),
+    ])
+  })
+
   it('is still refused after the network has changed, until its pairs are removed', async (t) => {
     const { run, getSource, changePairs } = await setUp(t, ['ETH-USD'])
     await run(2)
@@ -146,6 +160,24 @@ describe('a trading halt at Coinbase', () => {
       restart()
     }
     assert.deepEqual(refusals, [0, 0, 2, 2])
+  })
+
+  it('is still refused by a node that has seen the price move, then the whole halt, and restarts', async (t) => {
+    const { run, restart } = await setUp(t, ['ETH-USD', 'BTC-EUR'])
+    assert.deepEqual(await run(3, ['ETH-USD', 'BTC-USD', 'BTC-EUR']), [])
+    assert.deepEqual(await run(1, ['BTC-USD']), [])
+    assert.deepEqual(await run(1, ['BTC-USD']), ['ETH-USD', 'BTC-EUR'])
+    restart()
+    assert.deepEqual(await run(1, ['BTC-USD']), ['ETH-USD', 'BTC-EUR'])
+  })
+
+  it('is counted anew after each move, also across a restart and if the price returns to its frozen value', async (t) => {
+    const { run, restart, setPrice } = await setUp(t, ['ETH-USD'])
+    assert.deepEqual(await run(3), ['ETH-USD'])
+    assert.deepEqual(await run(1, ['ETH-USD']), [])
+    restart()
+    setPrice('ETH-USD', '3000')
+    assert.deepEqual([await run(1), await run(1), await run(1)], [[], [], ['ETH-USD']])
   })
 
   it('is forgotten by a node that restarts with another GP_PRICEURL', async (t) => {
