@@ -2,6 +2,7 @@
 
 export const STOLEN_KEY_SECTION = '"Someone with a stolen signing key" in docs/security.md'
 export const UNLISTED_KEY_SECTION = '"If a key is unlisted" in docs/setting-changes.md'
+export const RAISED_QUORUM_SECTION = '"If the old quorum was unusual" in docs/setting-changes.md'
 export const MISSING_CHANGES_SECTION = '"If signed changes are missing" in docs/backup-details.md'
 export const CLONED_NODE_SECTION = '"If a node was cloned" in docs/data-directory.md'
 export const CORRUPT_POSTGRES_SECTION = '"If the embedded Postgres is corrupt" in docs/data-directory.md'

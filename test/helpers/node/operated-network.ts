@@ -23,7 +23,7 @@ import { ManualClock } from '../manual-clock.ts'
 import { type TestSigner, attest, price, statement } from '../protocol/statements.ts'
 import { RecordingCounters, RecordingLogger } from '../recorders.ts'
 import { temporaryDirectory } from '../temporary-directory.ts'
-import { OperatedNode } from './operated-node.ts'
+import { type Machine, OperatedNode } from './operated-node.ts'
 
 export const ROUND_MS = 8 * HOUR_MS
 export const ROUNDS_PER_DAY = DAY_MS / ROUND_MS
@@ -32,6 +32,11 @@ const SIGNING_ROUND = 1
 /** In each round, the clock runs in steps for long enough to sign a day. It then jumps to the next round. */
 const STEP_MS = 10_000
 const STEPS_PER_ROUND = 18
+
+interface StartOptions {
+  readonly clockAheadMs?: number
+  readonly loadPast?: Machine['loadPast']
+}
 
 /**
  * Statically configured nodes with real Postgres databases, which run for days on a manual clock. Gossip is not simulated: each
@@ -108,8 +113,8 @@ export class OperatedNetwork {
     this.#databases.set(address, database ?? (await createTestDatabase(this.#t)))
   }
 
-  getTable(): PostgresPriceTable {
-    return this.#openTable(this.database).table
+  getTable(database = this.database): PostgresPriceTable {
+    return this.#openTable(database).table
   }
 
   #openTable(database: TestDatabase, { network = 'test-network', intervalMs = ROUND_MS } = {}) {
@@ -152,7 +157,11 @@ export class OperatedNetwork {
   }
 
   /** Restarts a node with these variables. It rejects if the node refuses them, and the node then stays down. */
-  async start(key: TestSigner, variables: Environment, { clockAheadMs = 0 } = {}): Promise<OperatedNode> {
+  async start(
+    key: TestSigner,
+    variables: Environment,
+    { clockAheadMs = 0, loadPast }: StartOptions = {},
+  ): Promise<OperatedNode> {
     await this.stop(key)
     const env = { GP_NETWORK: 'test-network', GP_FETCHPRICEINTERVAL: `${ROUND_MS / 1_000}`, ...variables }
     const clock: Clock = {
@@ -162,7 +171,7 @@ export class OperatedNetwork {
     }
     const stores = this.#openTable(this.getDatabase(key), requireConfig(env).settings)
     const disk = { disk: this.getDisk(key), signingHistoryStartMs: this.#diskLossTimesMs.get(key.address) ?? 0 }
-    const node = await OperatedNode.start({ clock, ...disk, ...stores }, key, env)
+    const node = await OperatedNode.start({ clock, loadPast, ...disk, ...stores }, key, env)
     this.nodes.set(key.address, node)
     this.#newNodes.add(node)
     await node.writer.write(node.pendingRows.restore(ALL_TIMES).rows)
