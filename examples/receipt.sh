@@ -2,7 +2,8 @@
 # Downloads a receipt for the current price, and saves it for your records if the signers that you trust have signed it.
 # Requires Node.js 26 or newer:
 #   curl --max-time 300 -O $NODES/gossip-price.tgz && npm install ./gossip-price.tgz
-#   sh receipt.sh ETH-USD
+#   sh receipt.sh
+# The pair is the first argument, or else $PAIR, or else ETH-USD.
 set -eu
 
 signers=${SIGNERS:?must list the signers that you trust, for example 0x…,0x…,0x…}
