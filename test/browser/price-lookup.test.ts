@@ -76,6 +76,22 @@ describe('the dialog with the price at a time', { skip: WITHOUT_BROWSER }, () =>
     await waitForPrice(page, id)
   })
 
+  it('once closed, leaves Back to the previous view of a page with a fingerprint', async (t) => {
+    const world = new SampleNetwork({ nodes: 4, rounds: 6 })
+    const page = await openInUtc(t, world)
+    await page.goto(`${page.url()}?pin=${world.describe().pin}`)
+    const firstUrl = page.url()
+    for (const selector of ['#proof', '#use']) {
+      await page.locator('#ranges label').last().click()
+      await page.waitForURL((url) => url.searchParams.has('range'))
+      await page.locator(selector).click()
+      await page.locator('#dialog-close').click()
+      await page.waitForURL((url) => !url.searchParams.has('at'))
+      await page.evaluate('history.back()')
+      await page.waitForURL(firstUrl)
+    }
+  })
+
   it('once closed, leaves Back to the previous view or page', async (t) => {
     const world = new SampleNetwork({ nodes: 4, rounds: 6 })
     const page = await openInUtc(t, world)

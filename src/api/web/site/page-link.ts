@@ -1,5 +1,6 @@
 import type { Err } from '../../../lib/result.ts'
 import { TIME_FORMAT_HINT, parseTime } from '../../../lib/time.ts'
+import { withPin } from './pin.ts'
 import { type RangeId, type TimeWindow, getTimeRange } from './time-ranges.ts'
 import { SECOND_MS } from './ui/time-format.ts'
 
@@ -42,11 +43,13 @@ function parseTimeParameter(value: string | null): number | undefined {
 
 /** Returns the page's URL with the changes applied. */
 export function buildPageUrl(changes: LinkChanges): URL {
-  const url = new URL(location.href)
+  let url = new URL(location.href)
   for (const [name, value] of Object.entries(changes)) {
     if (value === null) url.searchParams.delete(name)
     else url.searchParams.set(name, value)
   }
+  // The pin must stay in its place, or Back would tidy the address, and no longer recognize the entry before a dialog.
+  url = new URL(withPin(url.href))
   // Leave colons unescaped, so that times stay readable.
   url.search = url.search.replaceAll('%3A', ':')
   return url
