@@ -52,20 +52,22 @@ export function getNodeFacts({ node, receivedAtMs }: NodeSnapshot, state: PageSt
   const condition = state.connection === 'lost' ? OUTDATED_LABEL : describeCondition(node, state)
   // `listed` is true if the node's address is on the network's list of signers.
   const signerLabel = node.listed ? signer : `${signer} (an observer, not one of the signers)`
+  // The last status of a node that may have stopped says nothing about its connections or uptime now.
+  const mayHaveStopped = node.state === 'gone' || (network?.role === 'bootstrap' && connection === 'none')
   return {
     Status: isSelf ? `${condition}, this node` : condition,
-    Connection: connection ? CONNECTION_LABELS[connection] : null,
+    Connection: connection && !mayHaveStopped ? CONNECTION_LABELS[connection] : null,
     Name: network?.names[signer] ?? null,
     [getSignerNoun(state) === 'signer' ? 'Signer' : 'Address']: signerLabel,
     'Peer id': node.peerId,
     Software: node.agent,
     'Last seen': isSelf ? null : formatAge(node.heardAgoMs + elapsedMs),
-    Uptime: uptimeMs === null ? null : formatDuration(uptimeMs + elapsedMs),
+    Uptime: uptimeMs === null || mayHaveStopped ? null : formatDuration(uptimeMs + elapsedMs),
     Clock: clockOffsetMs === null ? null : `${formatClockOffset(clockOffsetMs)}, compared with other nodes`,
     'Unwritten rows': unwrittenRowCount?.toLocaleString('en') ?? null,
     'Latest price': lastCommittedTime && `observed ${formatTime(Date.parse(lastCommittedTime), nowMs)}`,
     'History root': node.historyRoot,
-    Peers: peers && formatPeerNames(peers, state),
+    Peers: peers === null || mayHaveStopped ? null : formatPeerNames(peers, state),
   }
 }
 

@@ -255,6 +255,13 @@ describe('the description of a node', () => {
     new Map(
       Object.entries(getNodeFacts({ node, receivedAtMs: 0 }, createState(known))).filter(([, text]) => text !== null),
     )
+  const listShown = (node: SeenNode) => ['Connection', 'Uptime', 'Peers'].filter((name) => getFacts(node).has(name))
+
+  it("doesn't suggest that a stopped node still runs", () => {
+    const running = { ...second, connection: 'indirect', uptimeMs: 1_000, peers: [first.peerId] } as const
+    assert.equal(listShown(running).length, 3)
+    assert.deepEqual(listShown({ ...running, state: 'gone' }), [])
+  })
 
   it('lists each peer once, whichever side reports the connection', () => {
     assert.deepEqual(listConnectedPeers(first.peerId, links), [second.peerId, third.peerId, sample.bootstrapPeer])
