@@ -28,20 +28,22 @@ function describeSignedChanges({ chain }: NetworkAgreement, root: TrustRoot, rou
   })
 }
 
-/** Only a member's node lists these, whether or not its operator has approved them. */
+/** A member's node lists all of these, whether or not its operator has approved them. An applicant's lists those that add it. */
 function describeProposedChanges(agreement: NetworkAgreement): readonly string[] {
   const { localSigner, next } = agreement
-  if (!next.electors.includes(localSigner) || next.parent === undefined) return []
+  if (next.parent === undefined) return []
 
+  const isElector = next.electors.includes(localSigner)
   const before = getVersionChange(next.parent)
   return getPendingChanges(agreement).flatMap((pending) => {
     const supporters = listSupporters(pending)
-    if (supporters.length === 0) return []
+    const concernsThisNode = isElector || findName(pending.change, localSigner) !== undefined
+    if (supporters.length === 0 || !concernsThisNode) return []
     const progress = `${formatCount(supporters.length, 'approval')} of the ${next.approvalsNeeded} that it needs`
-    const localPart = supporters.includes(localSigner) ? "including this node's" : "but not this node's"
+    const localPart = supporters.includes(localSigner) ? ", including this node's" : ", but not this node's"
     return (
       `A change to the network is waiting. It would ${summarizeChange(before, pending.change)}. ` +
-      `It has ${progress}, ${localPart}. Approved by ${formatMembers(before, supporters)}. See gossip-price members.`
+      `It has ${progress}${isElector ? localPart : ''}. Approved by ${formatMembers(before, supporters)}. See gossip-price members.`
     )
   })
 }

@@ -25,6 +25,10 @@ it('the waiting room shows the founder the command that adds the connected nodes
   )
 })
 
+it("the waiting room names an applicant's own node", () => {
+  assert.match(renderWaitingRoomPage({ ...joining, current: undefined, ownName: 'quito' }), /<bdi>quito<\/bdi>/)
+})
+
 it('the waiting room hides the key of a private network, and escapes names', () => {
   const createInvitation = (networkKey?: Uint8Array): string =>
     formatInvitation({
