@@ -85,6 +85,19 @@ describe('a membership change', () => {
     assert.throws(() => addMembers(testMembership({ current: undefined }), ['kyoto']), /only the creator/)
   })
 
+  it('tells a founder who names its own node how to start alone, but only with a quorum of 1', () => {
+    const members = [{ signer: membership.own, name: 'solo' }]
+    const found = (minimum: number) => testMembership({ state: 'founding', current: { ...current, members, minimum } })
+    for (const ref of ['solo', membership.own]) {
+      assert.throws(() => addMembers(found(1), [ref]), /network change --minimum 1$/)
+      assert.throws(() => addMembers(found(3), [ref, 'kyoto']), /only the other members$/)
+    }
+    assert.deepEqual(changeSettings(found(1), { minimum: 1 }).change.members, members)
+
+    const namesake = { ...found(1), requests: [{ signer: kyoto, name: 'solo', requestedAt: 0 }] }
+    assert.equal(addMembers(namesake, [kyoto, 'other']).change.members.length, 2)
+  })
+
   it('does not give a member the name of another node with a join request, which may be the intended one', () => {
     const requests = [kyoto, stranger].map((signer, index) => ({
       signer,
