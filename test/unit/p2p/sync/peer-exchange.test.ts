@@ -26,6 +26,7 @@ function startExchange(t: TestContext, processingMs: number, streams: Partial<Re
   const clock = new ManualClock()
   const senders: string[] = []
   const oversized: string[] = []
+  const onRepeatedTimeout = t.mock.fn()
   const exchange = new PeerExchange<Uint8Array>(
     { clock, random: () => 0.5, logger: new RecordingLogger() },
     {
@@ -33,6 +34,7 @@ function startExchange(t: TestContext, processingMs: number, streams: Partial<Re
       decode: (bytes) => bytes,
       createMessage: () => MESSAGE,
       needsFollowUp: () => true,
+      onRepeatedTimeout,
       responseLimit: { bytes: MESSAGE.length - 1, onExceeded: (direction) => void oversized.push(direction) },
       async onMessage(_message, peerId) {
         senders.push(peerId)
@@ -49,7 +51,7 @@ function startExchange(t: TestContext, processingMs: number, streams: Partial<Re
     ...streams,
   })
   t.after(() => exchange.stop())
-  return { clock, exchange, senders, oversized, requestAs: (peerId: string) => handler(MESSAGE, peerId) }
+  return { clock, exchange, senders, oversized, onRepeatedTimeout, requestAs: (peerId: string) => handler(MESSAGE, peerId) }
 }
 
 describe('PeerExchange', () => {
@@ -151,6 +153,25 @@ describe('PeerExchange', () => {
     request.mock.mockImplementation(async () => MESSAGE)
     await clock.advance(BEFORE_PERIODIC_EXCHANGE_MS)
     assert.deepEqual(senders, ['peer', 'peer'])
+  })
+
+  it('reports a peer that keeps timing out, but neither occasional timeouts nor other failures', async (t) => {
+    let failure: SyncError | undefined
+    const request = async () => (failure === undefined ? MESSAGE : Promise.reject(failure))
+    const { clock, exchange, onRepeatedTimeout } = startExchange(t, 0, { request })
+    async function broadcast(count: number, code?: 'timeout' | 'refused'): Promise<number> {
+      failure = code && new SyncError(code)
+      for (let index = 0; index < count; index++) {
+        exchange.scheduleBroadcast()
+        await clock.advance(100)
+      }
+      return onRepeatedTimeout.mock.callCount()
+    }
+    assert.equal(await broadcast(MAX_RETRIES + 1, 'refused'), 0)
+    assert.equal(await broadcast(MAX_RETRIES, 'timeout'), 0)
+    assert.equal(await broadcast(1), 0)
+    assert.equal(await broadcast(MAX_RETRIES, 'timeout'), 0)
+    assert.equal(await broadcast(1, 'timeout'), 1)
   })
 
   it('retries only a few times if a peer never responds', async (t) => {
