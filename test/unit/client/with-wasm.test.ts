@@ -77,6 +77,10 @@ describe('the client outside browsers', () => {
     assert.equal(await readPrice(loadClient(forbidden)), expectedPrice)
   })
 
+  it('comes with the notice of the library inside its WebAssembly', () => {
+    assert.match(readRepositoryFile('dist/client/licenses.txt'), /^libsecp256k1 .*\n\nCopyright .* Pieter Wuille$/m)
+  })
+
   it('does not touch WebAssembly on import', async () => {
     const usedNames: unknown[] = []
     loadClient(new Proxy({}, { get: (_, name) => usedNames.push(name) }))
