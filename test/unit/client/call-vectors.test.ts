@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
-import { describe, it } from 'node:test'
+import { before, describe, it } from 'node:test'
 import type { DailyPrice, NodeProblem, PriceOptions } from '../../../src/client/client.d.ts'
-import { PriceError, dailyPrices, latestPrice, priceAt, prices, watchPrices } from '../../../src/client/index.ts'
+import type * as Client from '../../../src/client/client.d.ts'
 import { type CallCase, type CallOutcome, readCallVectors, respond } from '../../helpers/client/call-vectors.ts'
+import { ENTRY_POINTS, loadEntryPoint } from '../../helpers/client/entry-points.ts'
 
 const PAIR = 'ETH-USD'
 const vectors = readCallVectors()
@@ -12,7 +13,12 @@ function formatDay({ open, high, low, close, missing, signed }: DailyPrice): str
   return `${ohlc}, ${missing} missing, ${signed ? 'signed' : 'not signed'}`
 }
 
-async function callClient({ call, times = [] }: CallCase, options: PriceOptions): Promise<CallOutcome> {
+async function callClient(
+  client: typeof Client,
+  { call, times = [] }: CallCase,
+  options: PriceOptions,
+): Promise<CallOutcome> {
+  const { dailyPrices, latestPrice, priceAt, prices, watchPrices } = client
   const [start = '', end] = times
   if (call === 'dailyPrices') return { days: (await dailyPrices(PAIR, start, end, options)).map(formatDay) }
   if (call === 'prices') return { prices: (await prices(PAIR, start, end, options)).map(({ price }) => price) }
@@ -25,7 +31,7 @@ async function callClient({ call, times = [] }: CallCase, options: PriceOptions)
   return { prices: first === undefined ? [] : [first.price] }
 }
 
-async function runCase(callCase: CallCase): Promise<CallOutcome> {
+async function runCase(client: typeof Client, callCase: CallCase): Promise<CallOutcome> {
   const urls = callCase.nodes.map((_, index) => `http://node${index}/`)
   const problems: NodeProblem[] = []
   const failingUrls = new Set(
@@ -45,21 +51,42 @@ async function runCase(callCase: CallCase): Promise<CallOutcome> {
   }
 
   try {
-    const outcome = await callClient(callCase, options)
+    const outcome = await callClient(client, callCase, options)
     const invalidUrls = new Set(problems.filter(({ code }) => code === 'invalid').map(({ node }) => node))
     const invalidNodes = urls.flatMap((url, index) => (invalidUrls.has(url) ? [index] : []))
     return invalidNodes.length === 0 ? outcome : { ...outcome, invalidNodes }
   } catch (error) {
-    if (!(error instanceof PriceError)) throw error
+    if (!(error instanceof client.PriceError)) throw error
     return { code: error.code }
   }
 }
 
-describe('the calls that all clients must answer alike', () => {
-  for (const callCase of vectors.cases) {
-    it(`${callCase.call}: ${callCase.name}`, async (t) => {
-      t.mock.timers.enable({ apis: ['Date'], now: Date.parse(vectors.now) })
-      assert.deepEqual(await runCase(callCase), callCase.expected)
+for (const entryPoint of ENTRY_POINTS) {
+  describe(`the calls that all clients must answer alike, in ${entryPoint}`, () => {
+    let client: typeof Client
+    before(async () => {
+      client = await loadEntryPoint(entryPoint)
     })
-  }
-})
+
+    it('pricesWithProof, which only this client has, returns the prices of a signed day', async (t) => {
+      t.mock.timers.enable({ apis: ['Date'], now: Date.parse(vectors.now) })
+      const fetch = async (url: string) => respond(vectors, { files: ['archive'] }, new URL(url))
+      const [day] = await client.pricesWithProof(PAIR, ['2025-06-11'], {
+        ...vectors.options,
+        nodes: ['http://node/'],
+        fetch,
+      })
+      assert.deepEqual(
+        day?.prices.map(({ price }) => price),
+        ['600', '590', '580', '570'],
+      )
+    })
+
+    for (const callCase of vectors.cases) {
+      it(`${callCase.call}: ${callCase.name}`, async (t) => {
+        t.mock.timers.enable({ apis: ['Date'], now: Date.parse(vectors.now) })
+        assert.deepEqual(await runCase(client, callCase), callCase.expected)
+      })
+    }
+  })
+}
