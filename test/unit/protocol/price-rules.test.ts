@@ -3,6 +3,7 @@ import { describe, it } from 'node:test'
 import { InvalidDataError } from '../../../src/lib/errors.ts'
 import {
   ANY_SIGNER_RULES,
+  DEFAULT_TIMING,
   type PriceRules,
   findInvalidFields,
   findPriceProblems,
@@ -82,7 +83,7 @@ describe('matching a round to its time, with the same vectors as the clients and
 })
 
 it('a price is stale after one and a half rounds, or after two long quiet periods', () => {
-  assert.equal(getMaxPriceAgeMs(), 15 * 60_000)
+  assert.equal(getMaxPriceAgeMs(DEFAULT_TIMING), 15 * 60_000)
   assert.equal(getMaxPriceAgeMs({ intervalMs: 60_000, quietPeriodMs: 10_000 }), 90_000)
   assert.equal(getMaxPriceAgeMs({ intervalMs: 60_000, quietPeriodMs: 20_000 }), 100_000)
 })

@@ -9,9 +9,13 @@ import { firstVersion } from '../../../helpers/agreements/members/version-chains
 import { priceRow } from '../../../helpers/db/price-rows.ts'
 import { INTERVAL_MS, OBSERVED_AT, type TestSigner, alice, bob, carol } from '../../../helpers/protocol/statements.ts'
 
-const chain = [firstVersion([alice, bob, carol].map((signer) => [signer, '']))]
-
-async function openRound() {
+async function openRound({ quietPeriod = 30_000 } = {}) {
+  const chain = [
+    firstVersion(
+      [alice, bob, carol].map((signer) => [signer, '']),
+      { quietPeriod },
+    ),
+  ]
   const database = new PeerDatabase()
   const store = await PriceStore.open(database, () => undefined)
   const settings = createSettingsByRound({ chain: () => chain, configured: undefined })
@@ -45,6 +49,13 @@ describe("a round on the browser peer's page", () => {
     const [current, old] = [describeAfter(1.5 * INTERVAL_MS), describeAfter(1.5 * INTERVAL_MS + 1)]
     assert.deepEqual([current.proof.includes('✓'), current.title.startsWith('7')], [true, true])
     assert.deepEqual([old.proof.includes('✓'), old.title.startsWith('7')], [false, false])
+  })
+
+  it("stays current for longer if the network's quiet period is long", async () => {
+    const { propose, display } = await openRound({ quietPeriod: INTERVAL_MS / 2 })
+    await propose(alice, bob, carol)
+    const limitMs = OBSERVED_AT + 2 * INTERVAL_MS
+    assert.deepEqual([display(limitMs).isCurrent, display(limitMs + 1).isCurrent], [true, false])
   })
 
   it('has a price while a node is known to have the same proposals', async () => {

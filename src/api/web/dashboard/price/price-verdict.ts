@@ -1,7 +1,7 @@
 /** Decides what the page says about a price: whether it gets a check mark, and otherwise which warning. The views only draw the result. */
 
 import { formatCount } from '../../../../lib/text.ts'
-import { getMaxPriceAgeMs } from '../../../../protocol/price-rules.ts'
+import { DEFAULT_TIMING, getMaxPriceAgeMs } from '../../../../protocol/price-rules.ts'
 import type { PageState } from '../state/page-state.ts'
 import { type CheckState, type CompletedCheck, type RowCheck, getCheckState } from '../verification/row-checker.ts'
 
@@ -45,7 +45,7 @@ export function getFreshness({ connection, rounds, network, nowMs }: PageState):
   if (connection === 'lost') return 'lost'
   if (latest === undefined) return 'none'
   const ageMs = nowMs - Date.parse(latest.time)
-  const maxAgeMs = getMaxPriceAgeMs(network?.constants ?? undefined)
+  const maxAgeMs = getMaxPriceAgeMs(network?.constants ?? DEFAULT_TIMING)
   return ageMs > maxAgeMs ? 'old' : 'current'
 }
 
