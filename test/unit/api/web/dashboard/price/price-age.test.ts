@@ -23,10 +23,11 @@ for (const { maxAgeMs, ...timing } of [
       constants: { ...(sample.constants ?? assert.fail()), ...timing },
       health: { ...sample.health, problems: [overdue] },
     }
-    const [justCurrent, justOld] = [maxAgeMs, maxAgeMs + 1].map((ageMs) => {
+    const createState = (ageMs: number): PageState => {
       const nowMs = Date.parse(latest.time) + ageMs
       return { ...EMPTY_STATE, connection: 'live', network, pair, rounds: [latest], nowMs }
-    }) as [PageState, PageState]
+    }
+    const [justCurrent, justOld] = [createState(maxAgeMs), createState(maxAgeMs + 1)]
 
     it("judges a price's age by the network's own timing", () => {
       assert.deepEqual([getFreshness(justCurrent), getFreshness(justOld)], ['current', 'old'])
