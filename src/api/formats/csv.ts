@@ -30,19 +30,16 @@ export function formatCsv(
   { hasHeader = true }: { readonly hasHeader?: boolean } = {},
 ): string {
   const header = hasHeader ? formatCsvLine(columns) : ''
-  const lines = rows.map((row) => formatCsvLine(columns.map((column) => formatCsvValue(row[column]))))
+  const lines = rows.map((row) => formatCsvLine(columns.map((column) => row[column])))
   return header + lines.join('')
 }
 
-function formatCsvValue(value: unknown): string {
-  return String((value as string | number | boolean | null | undefined) ?? '')
+function formatCsvLine(values: readonly unknown[]): string {
+  return `${values.map(formatCsvField).join(',')}\r\n`
 }
 
-function formatCsvLine(fields: readonly string[]): string {
-  return `${fields.map(escapeCsvField).join(',')}\r\n`
-}
-
-function escapeCsvField(field: string): string {
+function formatCsvField(value: unknown): string {
+  const field = String((value as string | number | boolean | null | undefined) ?? '')
   // A leading apostrophe stops spreadsheets from evaluating a field as a formula. Only a forged row can contain such a field.
   const looksLikeFormula = /^[=+\-@\t\r\n]/.test(field)
   const safeField = looksLikeFormula ? `'${field}` : field
