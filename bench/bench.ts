@@ -13,6 +13,7 @@ import { HOSTILE_MESSAGES } from './hostile-messages.ts'
 import { measureInputs } from './input-cost.ts'
 import { measureLargeDays } from './large-days.ts'
 import { measureLatestReaders } from './latest-readers.ts'
+import { measureLists } from './lists.ts'
 import { measureColdStart, measureNodeCost, measureSettledCost } from './many-signers.ts'
 import { measurePriceOf } from './price-of.ts'
 import { withNetworks } from './network.ts'
@@ -93,6 +94,7 @@ const SECTIONS: Readonly<Record<string, Section>> = {
   },
   help: { description: 'CPU time of "gossip-price --help"', measure: measureHelp },
   latest: { description: 'CPU time of /v1/prices/latest with many readers', measure: measureLatestReaders },
+  lists: { description: 'CPU time of 500 prices or rounds, beside a bare server', measure: measureLists },
   default: {
     description: 'CPU time and memory of a settled signer with 10-minute rounds (takes up to 26 minutes)',
     optional: true,
