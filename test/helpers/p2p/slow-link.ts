@@ -16,7 +16,7 @@ export class SlowLink {
   async transfer(message: Uint8Array, signal: AbortSignal): Promise<void> {
     this.#messageCount += 1
     try {
-      for (let remainingBytes = message.length; remainingBytes > 0; ) {
+      for (let remainingBytes = message.length; remainingBytes > 0;) {
         await this.#clock.sleep(STEP_MS, signal)
         remainingBytes -= this.#bytesPerStep / this.#messageCount
       }

@@ -51,7 +51,14 @@ function startExchange(t: TestContext, processingMs: number, streams: Partial<Re
     ...streams,
   })
   t.after(() => exchange.stop())
-  return { clock, exchange, senders, oversized, onRepeatedTimeout, requestAs: (peerId: string) => handler(MESSAGE, peerId) }
+  return {
+    clock,
+    exchange,
+    senders,
+    oversized,
+    onRepeatedTimeout,
+    requestAs: (peerId: string) => handler(MESSAGE, peerId),
+  }
 }
 
 describe('PeerExchange', () => {
