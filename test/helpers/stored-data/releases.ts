@@ -43,6 +43,7 @@ export const STORED_RELEASES: Readonly<Record<string, StoredRelease>> = {
     backupFlags: ['--without-database'],
   },
   '4.0.0': { commit: 'ca3b06f7f', files: ['archive', 'valued table', 'mapping', 'backup'] },
+  '5.0.0': { commit: 'e61bedcd1', files: ['archive', 'valued table', 'mapping', 'backup'] },
 }
 
 /** What the release has reported about its node. It is saved as `facts.json`. */
