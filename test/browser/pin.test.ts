@@ -279,7 +279,7 @@ describe("a reader's fingerprint", { skip: WITHOUT_BROWSER }, () => {
     assert.match((await checkFiles(page, { 'price.html': oldReceipt })).join(), /\? Not checked/)
     await assertOneBanner(page)
     await takeScreenshot(page, 'newer-pin-check')
-    assert.match((await checkFiles(page, { 'price.html': createGenuineReceipt(world) })).join(), /✓ Genuine/)
+    assert.match((await checkFiles(page, { 'price.html': createGenuineReceipt(world) })).join(), /! .*later changes/)
     await waitForTrust(page, 'pasted')
 
     await page.goto(`file://${join(directory, 'check.html')}#${pin}`)
