@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
 import { type CellValue, readXlsx, writeXlsx } from 'hucre/xlsx'
-import type { NamedBytes } from '../../../../../src/addons/payments/files/open-spreadsheet.ts'
+import { formatCell } from '../../../../../src/addons/payments/files/grid.ts'
+import { type NamedBytes, openSpreadsheet } from '../../../../../src/addons/payments/files/open-spreadsheet.ts'
 import type { Answers } from '../../../../../src/addons/payments/mapping/questions.ts'
 import { compareSheets, reportDamagedProof } from '../../../../../src/addons/payments/proof/compare-sheets.ts'
 import { dropReplacedSheets, matchSheets } from '../../../../../src/addons/payments/proof/match-sheets.ts'
@@ -332,4 +333,41 @@ it('a proof keeps no cells of an ignored column, which the user may delete befor
   const comparison = await compareSheets(toFiles([sharedText]), list)
   assert.equal(comparison.isRight, true)
   assert.doesNotMatch(JSON.stringify(comparison), /margaret|theodore/i)
+})
+
+/** Empties the cell A2, which refers to the workbook's first string. */
+async function emptyCell(workbook: Uint8Array, replacement: string): Promise<Uint8Array> {
+  const parts = await unpackParts(workbook)
+  const sheet = parts[SHEET_PATH]?.replace(/<c r="A2".*?<\/c>/, replacement) ?? assert.fail()
+  return packParts({ ...parts, [SHEET_PATH]: sheet })
+}
+
+describe('an empty shared string', () => {
+  const rows = [
+    ['Status', 'Date (UTC)', 'ETH'],
+    ['Status', '2025-04-01 10:05', 1],
+  ]
+
+  it('is read as an empty cell', async () => {
+    for (const end of ['/>', '></c>', '><v/></c>', '><v></v></c>', '><v> </v></c>']) {
+      const bytes = await emptyCell(
+        await writeXlsx({ sheets: [{ name: 'Sheet1', rows }] }),
+        `<c r="A2" s="0" t="s"${end}`,
+      )
+      const { grids } = await openSpreadsheet({ name: 'a.xlsx', bytes })
+      assert.equal(formatCell(grids[0]?.rows[1]?.[0]), '', end)
+    }
+  })
+
+  it("matches a proof that has the workbook's first string there, as those of release 5.0.0 do", async (t) => {
+    const { bytes, list } = await value(t, [await writeXlsx({ sheets: [{ name: 'Sheet1', rows }] })], {
+      types: 'status',
+    })
+    const { isRight, sentence } = await compareSheets(
+      toFiles([await emptyCell(bytes, '<c r="A2" s="0" t="s"/>')]),
+      list,
+    )
+    assert.deepEqual([isRight, sentence.includes('empty cells')], [true, true])
+    assert.equal(await getVerdict(await emptyCell(bytes, '<c r="A2"/>'), list), 'invalid')
+  })
 })
