@@ -85,14 +85,18 @@ export const HEADERS = {
   notParty: compileTerms('account name, wallet name, method name, note*, status, amount, currency, total, value'),
 } as const
 
+/** A row with one of these words is either a canceled payment, or the entry that reverses one. */
+const UNDONE_WORDS = `canceled, cancelled, void, voided, reversed, refunded, storniert, erstattet, annule, annulee, anulad*,
+  annullat*, geannuleerd, anulowan*, estornad*, reembolsad*, rembourse, remboursee, cancelad*, 取消, キャンセル`
+
 /** Words in the cells of type, status and remark columns. */
 export const WORDS = {
+  undone: compileTerms(UNDONE_WORDS),
   failed:
-    compileTerms(`=fail, =* fail, failed, failure, rejected, declined, denied, expired, canceled, cancelled, void, voided, reversed, reverted,
-    refunded, abandoned, unpaid, not paid, not received, unsuccessful, draft, invalid, dropped, timeout, time out, timed out, timed-out, =error,
-    =* error, error:, =fehler, fehlgeschlagen, abgelehnt, abgebrochen, abgelaufen, storniert, erstattet, entwurf, unbezahlt, nicht bezahlt,
-    echoue, annule, annulee, anulad*, annullat*, geannuleerd, anulowan*, estornad*, reembolsad*, rembourse, remboursee, fallid*,
-    fallit*, cancelad*, rechazad*, 取消, キャンセル, 失敗, 失败`),
+    compileTerms(`${UNDONE_WORDS}, =fail, =* fail, failed, failure, rejected, declined, denied, expired, reverted, abandoned,
+    unpaid, not paid, not received, unsuccessful, draft, invalid, dropped, timeout, time out, timed out, timed-out, =error,
+    =* error, error:, =fehler, fehlgeschlagen, abgelehnt, abgebrochen, abgelaufen, entwurf, unbezahlt, nicht bezahlt,
+    echoue, fallid*, fallit*, rechazad*, 失敗, 失败`),
   /** A row with one of these statuses is often not a payment, but that depends on the program that exported the sheet. */
   doubtfulStatus:
     compileTerms(`pending, unconfirmed, processing, waiting, awaiting, on hold, on-hold, overdue, internal, reversal,

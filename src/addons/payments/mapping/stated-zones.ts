@@ -23,22 +23,9 @@ export function findHeaderZone(column: Column | undefined): string | undefined {
 }
 
 /** Finds a time zone in the rows above the header, as in "All times are in UTC". */
-export function findTitleZone(sheet: Sheet): string | undefined {
+export function findTitleZone({ grid, headerRow }: Sheet): string | undefined {
+  const cells = grid.rows.slice(0, Math.max(0, headerRow)).flat()
   // A title with a year or a time states when the file was created, not which time zone its rows are in.
-  const titles = listTitles(sheet).filter((title) => !/\d{4}|\d:\d\d:/.test(title))
+  const titles = cells.map(formatCell).filter((title) => !/\d{4}|\d:\d\d:/.test(title))
   return titles.map((title) => findZoneInText(title)?.zone).find((zone) => zone !== undefined)
-}
-
-/** Returns each zone that a sheet's titles or the name of its file mention, even if the rows may be in another zone. */
-export function listMentionedZones(sheet: Sheet): readonly string[] {
-  const inTitles = listTitles(sheet).flatMap((title) => findZoneInText(title) ?? [])
-  const zones = [
-    ...inTitles.map(({ zone, abbreviation }) => zone ?? abbreviation),
-    findZoneInFileName(sheet.fileName)?.zone,
-  ]
-  return zones.filter((zone) => zone !== undefined)
-}
-
-function listTitles({ grid, headerRow }: Sheet): readonly string[] {
-  return grid.rows.slice(0, Math.max(0, headerRow)).flat().map(formatCell)
 }

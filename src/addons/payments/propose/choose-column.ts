@@ -1,5 +1,5 @@
 import { isFeeHeader } from '../cells/vocabulary.ts'
-import { type Column, formatColumnList } from '../files/columns.ts'
+import { type Column, formatColumnList, hasAmounts } from '../files/columns.ts'
 import { type Cell, SpreadsheetError, formatCell } from '../files/grid.ts'
 import { type MappingDraft, createColumnQuestion } from '../mapping/questions.ts'
 
@@ -31,6 +31,11 @@ export function chooseColumn(
     )
   }
   return column
+}
+
+/** Whether a sheet that a mapping has recognized has yet to be filled in. It has no payments, whichever columns are read. */
+export function isEmptyPeriod({ origin, columns }: MappingDraft): boolean {
+  return origin === 'mapping file' && !columns.some(hasAmounts)
 }
 
 /**

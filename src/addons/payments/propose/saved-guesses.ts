@@ -12,7 +12,8 @@ import type { TypeDraft } from './type-draft.ts'
 const ADVICE = 'To review that, read the file without the mapping'
 
 export function warnAboutSavedGuesses(types: readonly TypeDraft[], draft: MappingDraft, mapping: Mapping): void {
-  if (mapping.export !== undefined || mapping.ignore !== undefined) return
+  const { listsAllTypes = false, ignore } = draft.preset ?? {}
+  if (mapping.export !== undefined || !listsAllTypes || ignore !== undefined) return
 
   for (const { column: id, read, isPreset, rowsByValue, userValues } of types) {
     if (!isPreset || id === undefined) continue

@@ -112,7 +112,7 @@ function describeValue(label: string, cells: readonly UnreadCell[], treatKey?: s
     label,
     description: details === '' ? label : `${label} (${details})`,
     option: treatKey === undefined ? 'row' : 'treat',
-    keys: treatKey === undefined ? rowKeys : [treatKey],
+    keys: treatKey === undefined || rowKeys.length === 0 ? rowKeys : [treatKey],
     rowKeys,
   }
 }

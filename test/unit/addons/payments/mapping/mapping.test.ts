@@ -221,7 +221,9 @@ describe('a saved mapping', () => {
     const errors = [
       ['{', /not JSON/],
       [mapping.replace('"aliases"', '"alias"'), /tables\[0\]\.alias is an unknown field/],
-      [mapping.replace('"time": "Time",', ''), /tables\[0\]\.time is missing/],
+      [JSON.stringify({ version: 2, tables: [{ amounts: [{ column: 'ETH' }] }] }), /tables\[0\] needs "time"/],
+      [JSON.stringify({ version: 2, tables: [{ time: 'Time' }] }), /a column to value/],
+      [mapping.replace('"version": 2', '"version": 3'), /version is 3/],
       [mapping.replace('"aliases": {}', '"aliases": { "constructor": 1 }'), /aliases\.constructor is 1/],
       [mapping.replace('"rows": []', '"rows": [{ "row": 2, "amount": 1 }]'), /rows\[0\]\.amount must be a string/],
       [await saveMapping('Time,ETH\n@1,1'), /other columns/],

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { type TestContext, describe, it } from 'node:test'
+import { writeXlsx } from 'hucre/xlsx'
 import { MAX_FILE_BYTES } from '../../../../../src/addons/payments/files/limits.ts'
 import type { Treatment } from '../../../../../src/addons/payments/mapping/mapping.ts'
 import { changeTreatment, groupRows } from '../../../../../src/addons/payments/mapping/review.ts'
@@ -57,8 +58,8 @@ function openPage(nodeChanges: Partial<PageNode> = {}) {
     showFiles: () => undefined,
     showMappingName: (name) => void (screen.mappingName = name),
     showQuestions: (questions) => void (screen.questions = questions.map(({ option }) => option)),
-    clearQuestions() {
-      removeAnswers((option) => ['ignore', 'sent', ...screen.questions].includes(option))
+    clearQuestions(isCleared = () => true) {
+      removeAnswers((option) => ['ignore', 'sent', ...screen.questions].includes(option) && isCleared(option))
       screen.questions = []
     },
     uncheckUnreadText: () => removeAnswers((option) => option === 'ignore'),
@@ -98,6 +99,14 @@ function openPage(nodeChanges: Partial<PageNode> = {}) {
 function createFile(rows = '@,1', header = 'Time,ETH', name = 'a.csv'): File {
   return new File([`${header}\n${rows.replaceAll('@', '2025-04-01T10:05Z')}`], name)
 }
+
+const createSheet = (name: string, amount: number) => ({
+  name,
+  rows: [
+    ['Time', 'ETH'],
+    ['2025-04-01T10:05Z', amount],
+  ],
+})
 
 async function failure(): Promise<never> {
   throw new Error('down')
@@ -195,19 +204,32 @@ describe('the review on the payments page', () => {
     assert.deepEqual(page.getAmounts(), [])
   })
 
-  it('shows the unread text again after a setting that may make other rows count', async () => {
-    const page = openPage()
-    await page.session.chooseFiles([createFile('@,1,Ada', 'Time,ETH,Customer')])
+  it('shows the unread text again after any answer that makes other rows count, and only then', async () => {
     for (const isChanged of [false, true]) {
-      await page.answer({ ignore: 'Customer' })
+      const page = openPage()
+      const rows = '@,1,paid,Logo\n@,2,processing,Kunde hat widerrufen'
+      await page.session.chooseFiles([createFile(rows, 'Time,ETH,Status,Note')])
+      await page.answer({ types: 'paid' })
+      await page.answer({ ignore: 'Note' })
       if (isChanged) await page.session.changeMapping(page.getSheet(), page.getSheet().mapping)
-      page.session.editSetting('timezone')
-      await page.answer({})
+      await page.answer({ timezone: 'Europe/Berlin' })
       assert.deepEqual(page.getAmounts(), ['1'])
-      page.session.editSetting('pair')
-      await page.answer({})
-      assert.equal(page.screen.review, undefined)
+
+      await page.answer({ types: 'paid,processing' })
+      const { questions, review, answers } = page.screen
+      assert.deepEqual([questions, review, answers.ignore], [['ignore'], undefined, undefined])
+      await page.answer({ ignore: 'Note' })
+      assert.deepEqual(page.getAmounts(), ['1', '2'])
     }
+  })
+
+  it('drops the answers about other sheets when a sheet is chosen', async () => {
+    const page = openPage()
+    const workbook = await writeXlsx({ sheets: [createSheet('Sheet1', 1), createSheet('Sheet2', 2)] })
+    await page.session.chooseFiles([new File([workbook as BlobPart], 'a.xlsx')])
+    await page.answer({ sent: 'Sheet1:none,Sheet2:none', timezone: 'UTC' })
+    await page.answer({ sheet: 'Sheet2' })
+    assert.deepEqual([page.getAmounts(), page.screen.answers], [['2'], { timezone: 'UTC', sheet: 'Sheet2' }])
   })
 
   it('shows the unread text again if a change makes a skipped row count', async () => {
