@@ -80,7 +80,7 @@ async function findProblem(
   const faults = findRowProblems(row, options)
   if (faults.length === 0 || !faults.every(isSignerProblem)) return faults[0]
 
-  const { statement } = rowToAttestation(row)
+  const { statement, signatures } = rowToAttestation(row)
   const networkRecords = await records.get(statement.network)
   if (await networkRecords.provesRow({ faults }, row)) return undefined
 
@@ -88,7 +88,8 @@ async function findProblem(
   if (rules === undefined || trust.node === undefined || !hasOnlyTooFewSigners({ row, faults })) return faults[0]
   // Only the node knows which quorum its variables specified at that time.
   const { network, round, proposer, observedAt } = statement
-  const minimumSigners = await trust.node.getRowQuorum({ network, round, proposer, observedAt })
+  const signers = [...signatures.keys()]
+  const minimumSigners = await trust.node.getRowQuorum({ network, round, proposer, observedAt, signers })
   if (minimumSigners === undefined) return faults[0]
   return findRowProblems(row, { ...options, expected: () => ({ ...rules, minimumSigners }) })[0]
 }

@@ -125,7 +125,7 @@ describe('gossip-price verify without trust flags', () => {
   it('proves the rows from before a raised quorum, but no later row with that few signatures', async (t) => {
     const raised = { ...STATIC_NETWORK, current: STATIC_NETWORK.current && { ...STATIC_NETWORK.current, minimum: 4 } }
     const { table, verify } = await startLocalNode(t, new TestControl(raised), (row) =>
-      row.observedAt > OBSERVED_AT ? 4 : 3,
+      row.observedAt <= OBSERVED_AT && row.signers?.includes(bob.address) ? 3 : 4,
     )
     assert.equal((await verify()).exitCode, 0)
 
