@@ -116,7 +116,7 @@ describe('a trading halt at Coinbase', () => {
   })
 
   it('is not the cause if a rate between two coins rests, but any stuck national currency or stablecoin is refused', async (t) => {
-    const money = ['ETH-CHF', 'ETH-JPY', 'ETH-USDT', 'ETH-DAI', 'BTC-EURC', 'BTC-XSGD']
+    const money = ['ETH-CHF', 'ETH-JPY', 'ETH-USDT', 'ETH-DAI', 'BTC-EURC', 'BTC-XSGD', 'BTC-CNH']
     const { run } = await setUp(t, ['ETH-ADA', 'ETH-SOL', 'ETH-AUDIO', 'ETH-WBTC', 'BTC-PAXG', ...money])
     assert.deepEqual(await run(3, ['ETH-USD', 'BTC-USD']), money)
     assert.deepEqual(await run(3, ['BTC-USD', ...money]), [
