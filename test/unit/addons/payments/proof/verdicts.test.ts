@@ -4,6 +4,7 @@ import { type CellValue, readXlsx, writeXlsx } from 'hucre/xlsx'
 import { formatCell } from '../../../../../src/addons/payments/files/grid.ts'
 import { type NamedBytes, openSpreadsheet } from '../../../../../src/addons/payments/files/open-spreadsheet.ts'
 import type { Answers } from '../../../../../src/addons/payments/mapping/questions.ts'
+import { createSealer, parseProofCode, unseal } from '../../../../../src/addons/payments/proof/binding.ts'
 import { compareSheets, reportDamagedProof } from '../../../../../src/addons/payments/proof/compare-sheets.ts'
 import { dropReplacedSheets, matchSheets } from '../../../../../src/addons/payments/proof/match-sheets.ts'
 import { openPayments, valueFiles } from '../../../../../src/addons/payments/value-files.ts'
@@ -338,7 +339,7 @@ it('a proof keeps no cells of an ignored column, which the user may delete befor
 /** Empties the cell A2, which refers to the workbook's first string. */
 async function emptyCell(workbook: Uint8Array, replacement: string): Promise<Uint8Array> {
   const parts = await unpackParts(workbook)
-  const sheet = parts[SHEET_PATH]?.replace(/<c r="A2".*?<\/c>/, replacement) ?? assert.fail()
+  const sheet = parts[SHEET_PATH]?.replace(/<c r="A2".*?(?:\/>|<\/c>)/, replacement) ?? assert.fail()
   return packParts({ ...parts, [SHEET_PATH]: sheet })
 }
 
@@ -359,15 +360,28 @@ describe('an empty shared string', () => {
     }
   })
 
-  it("matches a proof that has the workbook's first string there, as those of release 5.0.0 do", async (t) => {
+  it("only matches a proof that has the workbook's first string there if an earlier release has made it", async (t) => {
     const { bytes, list } = await value(t, [await writeXlsx({ sheets: [{ name: 'Sheet1', rows }] })], {
       types: 'status',
     })
-    const { isRight, sentence } = await compareSheets(
-      toFiles([await emptyCell(bytes, '<c r="A2" s="0" t="s"/>')]),
-      list,
-    )
+    const emptied = await emptyCell(bytes, '<c r="A2" s="0" t="s"/>')
+    assert.equal(await getVerdict(emptied, list), 'invalid')
+
+    const parts = await unpackParts(emptied)
+    const { key } = parseProofCode(/1-[A-Z2-7]{26}/.exec(parts[SHEET_PATH] ?? '')?.[0]) ?? assert.fail()
+    const payments = unseal('payments', list.payments, key) ?? assert.fail()
+    const [sheet = assert.fail()] = unseal('ledger', list.ledger, key) ?? []
+    const { mapping, amountColumns, rows: unvaluedRows } = sheet
+    const sealer = createSealer()
+    const earlierList = {
+      ...list,
+      ...sealer.seal({ payments, ledger: [{ mapping, amountColumns, rows: unvaluedRows }] }),
+    }
+    const earlierSheet = parts[SHEET_PATH]?.replace(`1-${key}`, sealer.createCode(0)) ?? assert.fail()
+    const earlierTable = await packParts({ ...parts, [SHEET_PATH]: earlierSheet })
+
+    const { isRight, sentence } = await compareSheets(toFiles([earlierTable]), earlierList)
     assert.deepEqual([isRight, sentence.includes('empty cells')], [true, true])
-    assert.equal(await getVerdict(await emptyCell(bytes, '<c r="A2"/>'), list), 'invalid')
+    assert.equal(await getVerdict(await emptyCell(earlierTable, '<c r="A2"></c>'), earlierList), 'invalid')
   })
 })
