@@ -34,7 +34,7 @@ interface Mention {
 
 /** Adds a question to the draft if some rows have no amount of the base asset, but mention it in a trading pair or a note. */
 export function askAboutOtherSide(draft: MappingDraft, paymentSheet: PaymentSheet): void {
-  const { base, grid, columns, origin, answers, questions, cautions } = draft
+  const { base, grid, columns, preset, answers, questions, cautions } = draft
   const { mapping, time, payments, others } = paymentSheet
   const unreadColumns = listUnreadColumns(paymentSheet)
   const mentions = findMentions(draft, paymentSheet, unreadColumns)
@@ -56,8 +56,7 @@ export function askAboutOtherSide(draft: MappingDraft, paymentSheet: PaymentShee
 
   // If the inferred column has no amount of the base asset at all, it may simply be the wrong one.
   const hasBaseAmounts = payments.length > 0 || others.some(({ asset }) => asset === base)
-  const isInferred =
-    origin === 'proposal' && [answers.amount, answers.asset, answers.otherSide].every((answer) => answer === undefined)
+  const isInferred = (preset?.amounts[0] ?? answers.amount ?? answers.asset ?? answers.otherSide) === undefined
   if (isInferred && !hasBaseAmounts && isAsset(firstText, base)) {
     const numbers = listNumericColumns(first.row).filter(
       ({ normalizedName }) => !HEADERS.otherNumber.test(normalizedName),
