@@ -4,10 +4,10 @@
 import { type Client, escapeIdentifier } from 'pg'
 import type { Logger } from '../../lib/logger.ts'
 import { runIndexStatements } from './indexes.ts'
-import { disableLoadBalancing } from '../connection/load-balancing.ts'
+import { disableLoadBalancing, onPrimary } from '../connection/load-balancing.ts'
 import { BEGIN_MIGRATION, INTERRUPT_AUTOVACUUM } from './migration-locks.ts'
 import { UPDATE_EXCLUDED_STATEMENTS, isExclusionTrigger } from './schema-repair.ts'
-import { type TablePart, readMissingParts } from './table-parts.ts'
+import { type TablePart, findMissingParts } from './table-parts.ts'
 
 export interface RepairSession {
   readonly logger: Logger
@@ -46,7 +46,7 @@ export async function restorePart(session: RepairSession, part: TablePart): Prom
 async function enableTrigger(client: Client, trigger: TablePart): Promise<void> {
   const statements = [`ALTER TABLE public.${trigger.table} ENABLE TRIGGER ${escapeIdentifier(trigger.name)}`]
   if (isExclusionTrigger(trigger)) {
-    const disabled = (await readMissingParts(client)).filter(isExclusionTrigger)
+    const disabled = (await findMissingParts(onPrimary(client))).filter(isExclusionTrigger)
     if (disabled.length === 1) statements.push(UPDATE_EXCLUDED_STATEMENTS)
   }
   await runTransaction(client, statements)

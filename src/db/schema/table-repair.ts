@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Client, DatabaseError } from 'pg'
 import { getErrorCode } from '../../lib/errors.ts'
 import type { Logger } from '../../lib/logger.ts'
+import { onPrimary } from '../connection/load-balancing.ts'
 import { watchBuilds } from './blocked-index.ts'
 import { connectDatabase } from '../connection/connection.ts'
 import { beginWithBuildLock } from './indexes.ts'
@@ -11,7 +12,7 @@ import { findLockHolder } from '../connection/lock-holder.ts'
 import { type RepairSession, restorePart } from './restore-part.ts'
 import { findRepairRequirement } from './schema-repair.ts'
 import { SQL_STATE, isConnectionFailure, isConstraintViolation, isLockFailure } from '../connection/sql-state.ts'
-import { type TablePart, formatPart, readMissingParts } from './table-parts.ts'
+import { type TablePart, formatPart, findMissingParts } from './table-parts.ts'
 import { describeViolatingRows } from './violating-rows.ts'
 
 const MAX_BUSY_ATTEMPTS = 5
@@ -30,14 +31,14 @@ export interface TableRepair {
  */
 export async function repairTables(logger: Logger, url: string): Promise<TableRepair> {
   await using client = await connectDatabase({ logger }, url)
-  const dropped = await readMissingParts(client)
+  const dropped = await findMissingParts(onPrimary(client))
   if (dropped.length === 0) return { restored: [], missing: [] }
 
   const requirement = await findRepairRequirement(client, url)
   if (requirement === undefined) await restoreUnlessBlocked({ logger, client, url })
   else logger.warn(`cannot repair the tables: run gossip-price migrate with ${requirement}`)
 
-  const missing = await readMissingParts(client)
+  const missing = await findMissingParts(onPrimary(client))
   const missingLabels = new Set(missing.map(formatPart))
   return { restored: dropped.filter((part) => !missingLabels.has(formatPart(part))), missing }
 }
@@ -64,7 +65,7 @@ async function restoreAll(session: RepairSession, isAnyBuildBlocked: () => boole
     await sleep(RETRY_MS)
   }
 
-  for (const part of await readMissingParts(client)) {
+  for (const part of await findMissingParts(onPrimary(client))) {
     try {
       await restoreWithRetries(session, part)
     } catch (error) {

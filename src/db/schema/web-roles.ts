@@ -2,7 +2,7 @@
 // would set the price. Row-level security doesn't prevent that, because a view such as `undisputed_prices` writes as its owner.
 
 import type { Client } from 'pg'
-import { disableLoadBalancing } from '../connection/load-balancing.ts'
+import { type Queryable, onPrimary } from '../connection/load-balancing.ts'
 import { readSchema } from './schema-file.ts'
 
 /** A role with TRIGGER could change the rows that nodes insert. */
@@ -54,15 +54,9 @@ export interface WebGrant {
   readonly isRevocable: boolean
 }
 
-export async function findWebGrants(
-  query: (text: string, values: unknown[]) => Promise<readonly WebGrant[]>,
-): Promise<readonly WebGrant[]> {
+export async function findWebGrants(database: Queryable): Promise<readonly WebGrant[]> {
   const relations = (await readSchema()).filter(({ type }) => type === 'TABLE' || type === 'VIEW')
-  return query(FIND_WEB_GRANTS, [relations.map(({ name }) => name), WRITE_PRIVILEGES])
-}
-
-export function readWebGrants(client: Client): Promise<readonly WebGrant[]> {
-  return findWebGrants(async (text, values) => (await client.query(disableLoadBalancing(text), values)).rows)
+  return database.query<WebGrant>(FIND_WEB_GRANTS, [relations.map(({ name }) => name), WRITE_PRIVILEGES])
 }
 
 /**
@@ -72,7 +66,7 @@ export function readWebGrants(client: Client): Promise<readonly WebGrant[]> {
  * @returns the roles that have lost privileges
  */
 export async function revokeWebGrants(client: Client): Promise<readonly string[]> {
-  const grants = (await readWebGrants(client)).filter(({ isRevocable }) => isRevocable)
+  const grants = (await findWebGrants(onPrimary(client))).filter(({ isRevocable }) => isRevocable)
   for (const { role, relation } of grants) {
     await client.query(`REVOKE ${WRITE_PRIVILEGES.join(', ')} ON public.${relation} FROM ${role} CASCADE`)
   }

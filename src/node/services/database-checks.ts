@@ -1,5 +1,8 @@
 // The list of all checks that poll the database for a problem.
 
+import { findMissingObjects } from '../../db/schema/schema-file.ts'
+import { findMissingParts } from '../../db/schema/table-parts.ts'
+import { findWebGrants } from '../../db/schema/web-roles.ts'
 import type { PostgresTable } from '../backends/table.ts'
 import type { DatabaseCheck } from '../monitoring/health/database-check.ts'
 import { createDatabaseClockCheck } from '../monitoring/health/database-clock.ts'
@@ -21,9 +24,9 @@ export function createDatabaseChecks(
   const components = {
     clock: context.clock,
     logger: context.logger.child('postgres'),
-    findMissingObjects: () => table.findMissingObjects(),
-    findMissingParts: () => table.findMissingParts(),
-    findWebGrants: () => table.findWebGrants(),
+    findMissingObjects: () => findMissingObjects(table),
+    findMissingParts: () => findMissingParts(table),
+    findWebGrants: () => findWebGrants(table),
     listStoredDays: () => table.days.listStoredDays(),
     readDatabaseTimeMs: () => table.nowMs(),
   }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { dumpSchema } from '../../../../scripts/dump-schema.ts'
 import { OUR_TABLES } from '../../../../src/db/connection/lock-holder.ts'
+import { findMissingParts } from '../../../../src/db/schema/table-parts.ts'
 import { repairTables } from '../../../../src/db/schema/table-repair.ts'
 import { DAY_MS } from '../../../../src/lib/time.ts'
 import type { DayNumber } from '../../../../src/protocol/days/day-record.ts'
@@ -130,7 +131,7 @@ describe('dropped constraints, indexes and defaults', { skip }, () => {
       assert.equal(repair.exitCode, 0, repair.stderr)
       await run('migrate')
 
-      assert.deepEqual(await table.findMissingParts(), [])
+      assert.deepEqual(await findMissingParts(table), [])
       assert.equal((await database.query('SELECT id FROM prices UNION SELECT id FROM equivocations')).length, 2)
       assert.deepEqual(await database.query('SELECT id FROM undisputed_prices'), isSigned ? [{ id }] : [])
     })

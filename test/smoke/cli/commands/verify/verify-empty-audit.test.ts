@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { type TestContext, describe, it } from 'node:test'
 import { getDayRounds } from '../../../../../src/agreements/days/open-days.ts'
 import { explainEmptyAudit } from '../../../../../src/cli/commands/verify/verify-empty-audit.ts'
+import { findMissingObjects } from '../../../../../src/db/schema/schema-file.ts'
 import { DAY_MS } from '../../../../../src/lib/time.ts'
 import type { DayNumber } from '../../../../../src/protocol/days/day-record.ts'
 import { runCli } from '../../../../helpers/cli/run-cli.ts'
@@ -49,7 +50,7 @@ describe('an audit that finds no row', () => {
     assert.equal(await getExitCode('--network', 'test-network'), 2)
 
     // A node's first query registers its network.
-    await table.findMissingObjects()
+    await findMissingObjects(table)
     assert.equal(await getExitCode('--network', 'test-network', '--from', '2025-01-01'), 0)
   })
 
