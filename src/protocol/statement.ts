@@ -60,6 +60,11 @@ export function getSlotKey(slot: Slot): string {
   return `${slot.network}/${slot.pair}/${slot.round}/${slot.proposer}`
 }
 
+/** Returns a string that identifies one pair's part of a round, for use as a map key. */
+export function getPriceKey({ pair, round }: Pick<PriceStatement, 'pair' | 'round'>): string {
+  return `${pair} ${round}`
+}
+
 /** Returns the round that contains a time, given in milliseconds since the Unix epoch. */
 export function getRoundAt(timeMs: number, intervalMs: number): Round {
   return Math.floor(timeMs / intervalMs) as Round

@@ -1,9 +1,8 @@
 import { withTimeout } from '../../lib/async.ts'
 import type { Clock } from '../../lib/clock.ts'
 import { getOrInsert } from '../../lib/memoize.ts'
-import type { PriceStatement } from '../../protocol/statement.ts'
-
-type PairAndRound = Pick<PriceStatement, 'pair' | 'round'>
+import { getPriceKey } from '../../protocol/statement.ts'
+import type { PairRound } from './price-rows.ts'
 
 /** Wakes up pending co-sign decisions when a proposal for their pair and round arrives or changes its phase. */
 export class ProposalChanges {
@@ -14,13 +13,13 @@ export class ProposalChanges {
     this.#clock = clock
   }
 
-  notify(subject: PairAndRound): void {
-    for (const listener of this.#listeners.get(toKey(subject)) ?? []) listener()
+  notify(subject: PairRound): void {
+    for (const listener of this.#listeners.get(getPriceKey(subject)) ?? []) listener()
   }
 
   /** @returns a function that ends the subscription */
-  subscribe(subject: PairAndRound, listener: () => void): () => void {
-    const key = toKey(subject)
+  subscribe(subject: PairRound, listener: () => void): () => void {
+    const key = getPriceKey(subject)
     const listeners = getOrInsert(this.#listeners, key, () => new Set())
     listeners.add(listener)
     return () => {
@@ -34,7 +33,7 @@ export class ProposalChanges {
    *
    * @throws the signal's reason when it aborts
    */
-  async waitForChange(subject: PairAndRound, timeoutMs: number, signal?: AbortSignal): Promise<void> {
+  async waitForChange(subject: PairRound, timeoutMs: number, signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted()
     const { promise: woken, resolve: wake } = Promise.withResolvers<void>()
     const unsubscribe = this.subscribe(subject, wake)
@@ -45,8 +44,4 @@ export class ProposalChanges {
     unsubscribe()
     signal?.throwIfAborted()
   }
-}
-
-function toKey({ pair, round }: PairAndRound): string {
-  return `${pair} ${round}`
 }

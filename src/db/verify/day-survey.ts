@@ -1,8 +1,8 @@
 /** Finds the genuine rows that the record of a day would hide, only because of this node's list of signers or its quorum. */
 import type { DaySurvey, RowGroup, RowStatus } from '../../agreements/days/held-days.ts'
 import type { RoundRange } from '../../core/consensus/price-rows.ts'
-import type { Attestation } from '../../protocol/statement.ts'
-import { type DayStatementSources, getPriceKey, readGenuineRows, selectUndisputed } from './day-statements.ts'
+import { type Attestation, getPriceKey } from '../../protocol/statement.ts'
+import { type DayStatementSources, readGenuineRows, selectUndisputed } from './day-statements.ts'
 
 /** Sorts the genuinely signed rows of a day by what its record would do to them. */
 export async function surveyDay(sources: DayStatementSources, day: RoundRange): Promise<DaySurvey> {
@@ -11,14 +11,14 @@ export async function surveyDay(sources: DayStatementSources, day: RoundRange): 
 
   for await (const { valid, withoutQuorum } of readGenuineRows(sources, day)) {
     const counted = selectUndisputed(valid)
-    const priceKeys = new Set(counted.map(getPriceKey))
+    const priceKeys = new Set(counted.map(({ statement }) => getPriceKey(statement)))
     for (const { statement } of counted) firstPricedRound = Math.min(firstPricedRound, statement.round)
     for (const row of valid) addToGroup(groups, row, 'valid')
 
     // A disputed row is left out under any settings.
     const undisputed = new Set(selectUndisputed([...valid, ...withoutQuorum]))
     for (const row of withoutQuorum) {
-      const hasPrice = priceKeys.has(getPriceKey(row))
+      const hasPrice = priceKeys.has(getPriceKey(row.statement))
       const status = undisputed.has(row) ? judgeRow(sources, row, { hasPrice, firstPricedRound }) : 'invalid'
       addToGroup(groups, row, status)
     }
