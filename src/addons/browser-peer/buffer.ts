@@ -1,3 +1,5 @@
+import { concatBytes } from '../../lib/bytes.ts'
+
 /**
  * A minimal replacement for Node's global `Buffer`. The browser peer reuses code that was written for Node, so `scripts/build.ts`
  * injects this object into its bundle. It implements only what that code calls.
@@ -14,13 +16,5 @@ export const Buffer = {
     })
   },
 
-  concat(chunks: readonly Uint8Array[]): Uint8Array {
-    const joined = new Uint8Array(chunks.reduce((length, chunk) => length + chunk.length, 0))
-    let offset = 0
-    for (const chunk of chunks) {
-      joined.set(chunk, offset)
-      offset += chunk.length
-    }
-    return joined
-  },
+  concat: concatBytes,
 }

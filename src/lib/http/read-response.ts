@@ -1,5 +1,6 @@
 // Reads the body of a response up to a size limit, so that one server can't exhaust the program's memory.
 
+import { concatBytes } from '../bytes.ts'
 import { tryParseJson } from '../text.ts'
 
 /** The limit applies after decompression. A day file of 64 signers and 10-second rounds has 40 MB. */
@@ -32,14 +33,7 @@ export async function readBytes(response: Response): Promise<Uint8Array> {
     }
     chunks.push(chunk.value)
   }
-
-  const bytes = new Uint8Array(size)
-  let offset = 0
-  for (const chunk of chunks) {
-    bytes.set(chunk, offset)
-    offset += chunk.length
-  }
-  return bytes
+  return concatBytes(chunks)
 }
 
 /** The responses of node-fetch and React Native have no web stream, so they can only be read whole. */
