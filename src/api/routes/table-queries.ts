@@ -21,15 +21,6 @@ export function requireTable(prices: PriceReader | undefined): PriceReader {
   throw new HttpProblem(404, 'A bootstrap node has no prices: send the request to a gossip node.')
 }
 
-/**
- * For routes that don't query the database, but that have nothing to return on a node without prices.
- *
- * @throws {HttpProblem} with status 404 on a bootstrap node
- */
-export function assertNotBootstrapNode(prices: PriceReader | undefined): void {
-  requireTable(prices)
-}
-
 /** A `catch` callback for routes that can respond without the database. It returns an outage error, and rethrows any other. */
 export function catchUnavailable(error: unknown): TableUnavailableError {
   if (error instanceof TableUnavailableError) return error
