@@ -1,6 +1,6 @@
 import type { StoredDayTable } from '../../agreements/days/day-store.ts'
-import type { IncompleteRound, RoundsTable } from '../../agreements/days/incomplete-rounds.ts'
-import type { RoundRange } from '../../core/consensus/price-rows.ts'
+import type { RoundsTable } from '../../agreements/days/incomplete-rounds.ts'
+import type { PairRound, RoundRange } from '../../core/consensus/price-rows.ts'
 import { type StoredDay, toStoredDayJson } from '../../protocol/days/day-json.ts'
 import type { DayNumber } from '../../protocol/days/day-record.ts'
 import { LIST_STORED_DAYS, READ_STORED_DAYS } from './day-sql.ts'
@@ -62,7 +62,7 @@ export class PostgresDayTable implements StoredDayTable, RoundsTable {
     await this.#database.query(insert, values)
   }
 
-  findIncompleteRounds(day: DayNumber, { from, before }: RoundRange): Promise<readonly IncompleteRound[]> {
+  findIncompleteRounds(day: DayNumber, { from, before }: RoundRange): Promise<readonly PairRound[]> {
     // The condition on `prices.round` is redundant, but without it Postgres looks up the ids one by one, which takes ten times as long.
     const select = `-- name: find_incomplete_rounds
       SELECT DISTINCT content ->> 'pair' AS pair, (content ->> 'round')::float8 AS round

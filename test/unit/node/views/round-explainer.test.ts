@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import type { IncompleteRound } from '../../../../src/agreements/days/incomplete-rounds.ts'
 import { toPriceJson } from '../../../../src/api/formats/price-json.ts'
+import type { PairRound } from '../../../../src/core/consensus/price-rows.ts'
 import type { CommittedRow } from '../../../../src/db/read/price-reader.ts'
 import { describeRoundFailure } from '../../../../src/node/views/explanation-text.ts'
 import { RoundExplainer } from '../../../../src/node/views/round-explainer.ts'
@@ -18,7 +18,7 @@ const { id } = attest(statement(), alice)
 function createRounds(
   localSigner = alice,
   clock = new ManualClock(),
-  incomplete: readonly IncompleteRound[] = [],
+  incomplete: readonly PairRound[] = [],
   source = 'coinbase',
 ) {
   const remembered = new Map<Round, StatementId[]>()
