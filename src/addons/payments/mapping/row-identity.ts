@@ -1,13 +1,13 @@
 import { memoize } from '../../../lib/memoize.ts'
 import { HEADERS } from '../cells/vocabulary.ts'
-import type { Column } from '../files/columns.ts'
+import type { Column, Sheet } from '../files/columns.ts'
 import { formatCell } from '../files/grid.ts'
 import { findExportColumn, findKnownExport } from '../known-exports/known-exports.ts'
 import type { PaymentSheet } from './apply-mapping.ts'
 
 // Finds the cells that show whether two rows with the same amount are the same payment.
 
-export function readCell({ grid }: PaymentSheet, row: number, { index }: Column): string {
+export function readCell({ grid }: Sheet, row: number, { index }: Column): string {
   return formatCell(grid.rows[row]?.[index])
 }
 

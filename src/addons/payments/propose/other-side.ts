@@ -13,11 +13,12 @@ import {
   requireColumn,
   splitList,
 } from '../files/columns.ts'
-import { type Grid, describeCell, formatCell, formatRowNumbers } from '../files/grid.ts'
+import { describeCell, formatCell, formatRowNumbers } from '../files/grid.ts'
 import type { OtherRow, PaymentSheet } from '../mapping/apply-mapping.ts'
 import type { AmountMapping, Mapping } from '../mapping/mapping.ts'
 import { type MappingDraft, createColumnQuestion } from '../mapping/questions.ts'
 import { findAmountInText, isMainAmount } from '../mapping/read-rows.ts'
+import { readCell } from '../mapping/row-identity.ts'
 import { areAdjacent, findNearestColumn, isFeeColumn } from './choose-column.ts'
 import { findTradedCoin, isQuoteHeader } from './trade-columns.ts'
 
@@ -41,7 +42,7 @@ export function askAboutOtherSide(draft: MappingDraft, paymentSheet: PaymentShee
   const [first] = mentions
   if (first === undefined) return
 
-  const firstText = readCell(grid, first.row, first.column)
+  const firstText = readCell(draft, first.row, first.column)
   const columnNames = formatList([...new Set(mentions.map(({ column }) => `"${column.name}"`))])
   const rowNumbers = formatRowNumbers(mentions.map(({ row }) => row))
   const example = describeCell({ row: first.row, cell: firstText })
@@ -68,7 +69,7 @@ export function askAboutOtherSide(draft: MappingDraft, paymentSheet: PaymentShee
   // The amount is either in the text that mentions the asset, or in one of the row's other numeric cells.
   const mentionedAmounts = new Set(
     mentions.flatMap(({ row, column }) =>
-      hasAmountInText(readCell(grid, row, column), base) ? column : listNumericColumns(row),
+      hasAmountInText(readCell(draft, row, column), base) ? column : listNumericColumns(row),
     ),
   )
   const candidates = unreadColumns.filter(
@@ -119,9 +120,9 @@ function findMentions(
   paymentSheet: PaymentSheet,
   unreadColumns: readonly Column[],
 ): readonly Mention[] {
-  const { base, grid, answers } = draft
+  const { base, answers } = draft
   const { mapping, amounts, payments, others } = paymentSheet
-  const readTime = (row: number): string => readCell(grid, row, paymentSheet.time)
+  const readTime = (row: number): string => readCell(draft, row, paymentSheet.time)
   const assetColumns = amounts.filter(isMainAmount).flatMap(({ asset }) => asset ?? [])
   const quoteColumns = mapping.export === undefined ? findQuoteColumns(paymentSheet) : []
   // A payment is still refused while its type or time zone is undecided.
@@ -141,7 +142,7 @@ function findMentions(
   }
 
   function mentionsBase({ row, kind }: OtherRow, column: Column): boolean {
-    const text = readCell(grid, row, column)
+    const text = readCell(draft, row, column)
     if (hasAmountInText(text, base)) return true
     // The columns of a known export are understood, so the weaker kinds of evidence below don't apply to it.
     const isKnownExport = mapping.export !== undefined
@@ -153,11 +154,11 @@ function findMentions(
   }
 
   function findMentioningColumn(other: OtherRow): Column | undefined {
-    const pairColumn = assetColumns.find((column) => isQuotedIn(readCell(grid, other.row, column), base))
+    const pairColumn = assetColumns.find((column) => isQuotedIn(readCell(draft, other.row, column), base))
     if (pairColumn !== undefined) return pairColumn
     // A refused row already needs the user's attention.
     if (other.kind === 'refused' || hasMatchingPayment(other.row)) return undefined
-    const quoteColumn = quoteColumns.find((column) => isAsset(readCell(grid, other.row, column), base))
+    const quoteColumn = quoteColumns.find((column) => isAsset(readCell(draft, other.row, column), base))
     return unreadColumns.find((column) => mentionsBase(other, column)) ?? quoteColumn
   }
 
@@ -185,10 +186,6 @@ function findQuoteColumns(sheet: PaymentSheet): readonly Column[] {
     if (!isCurrencyColumn || !hasCell(column, (text) => isAsset(text, base))) return false
     return findTradedCoin(main.column, column, sheet)?.column === main.asset
   })
-}
-
-function readCell({ rows }: Grid, row: number, column: Column): string {
-  return formatCell(rows[row]?.[column.index])
 }
 
 function hasAmountInText(text: string, base: string): boolean {
