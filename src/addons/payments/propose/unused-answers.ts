@@ -1,7 +1,6 @@
 import type { MappingDraft } from '../mapping/questions.ts'
-import type { Row } from '../mapping/read-rows.ts'
 import { parseTreatments } from '../mapping/treatments.ts'
-import { type TypeDraft, findRowsTreatedAs, isListed, parseValueList } from './type-draft.ts'
+import { type TypeDraft, findRows, findRowsTreatedAs, isListed, parseValueList } from './type-draft.ts'
 
 /** Adds a caution for each value in `--types`, `--sent` and `--treat` that has rows in this sheet, but no effect on them. */
 export function warnAboutUnusedAnswers(columns: readonly TypeDraft[], { answers, cautions }: MappingDraft): void {
@@ -17,7 +16,7 @@ export function warnAboutUnusedAnswers(columns: readonly TypeDraft[], { answers,
   ]
 
   for (const { answer, name, isIncoming } of countedValues) {
-    const rows = findRowsWithValue(columns, name)
+    const rows = [...findRows(columns, (value, column) => isListed(new Set([name]), value, column))]
     if (rows.length === 0) continue
     if (rows.every((row) => skippedRows.has(row))) {
       cautions.push(`${answer} changes nothing, because its rows are skipped`)
@@ -25,11 +24,4 @@ export function warnAboutUnusedAnswers(columns: readonly TypeDraft[], { answers,
       cautions.push(`${answer} changes nothing, because another column says that its rows were sent`)
     }
   }
-}
-
-function findRowsWithValue(columns: readonly TypeDraft[], name: string): readonly Row[] {
-  const list = new Set([name])
-  return columns.flatMap((column) =>
-    [...column.rowsByValue].flatMap(([value, rows]) => (isListed(list, value, column) ? rows : [])),
-  )
 }
