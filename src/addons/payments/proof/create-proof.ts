@@ -1,6 +1,6 @@
 import type { PricesOfDay } from '../../../client/client.d.ts'
 import { signaturesForProof } from '../../../client/index.ts'
-import { memoize } from '../../../lib/memoize.ts'
+import { getOrInsert, memoize } from '../../../lib/memoize.ts'
 import { DAY_MS, listZoneOffsets } from '../../../lib/time.ts'
 import type { PriceDayProof, SignedRecord, TimestampProof } from '../../../protocol/days/day-proof.ts'
 import type { DayNumber, DayRecord } from '../../../protocol/days/day-record.ts'
@@ -85,13 +85,8 @@ function proveDays(
     if (timestamp !== undefined) timestamps.set(day.record.day, timestamp)
 
     const record = stripNetwork(signed.record)
-    const recordJson = JSON.stringify(record)
-    let signedBy = indexesByRecordJson.get(recordJson)
-    if (signedBy === undefined) {
-      signedBy = signedRecords.length
-      indexesByRecordJson.set(recordJson, signedBy)
-      signedRecords.push({ record, signatures: signed.signatures })
-    }
+    const addRecord = (): number => signedRecords.push({ record, signatures: signed.signatures }) - 1
+    const signedBy = getOrInsert(indexesByRecordJson, JSON.stringify(record), addRecord)
     provenDays.push(proveRounds(day, new Set(rounds), { leaves, signedBy }))
   }
   return { signedRecords, provenDays, timestamps }
