@@ -11,8 +11,8 @@ const IDENTIFIER = new RegExp(String.raw`[\s:#=([-]{0,4}\b(?:${HASH_OR_UUID})\b[
 const ADDRESS_WORDS = compileTerms(
   'to, from, addr*, wallet*, account*, sender, recipient, receiver, payee, payer, counterparty, destination, an, von, *adresse*, *konto*',
 )
-/** These words already have a meaning in `--types` and `--sent`. */
-const RESERVED_NAMES = new Set(['all', 'none', 'empty', 'other'])
+/** These words already have a meaning in `--types` and `--sent`. They select an unread column only with its header, as in `note:empty`. */
+export const RESERVED_NAMES: ReadonlySet<string> = new Set(['all', 'none', 'empty', 'other'])
 
 /**
  * Returns the name of the group for each value that has an identifier.

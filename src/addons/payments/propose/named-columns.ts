@@ -5,20 +5,10 @@ import { type Column, getColumnId, requireColumn } from '../files/columns.ts'
 import { SpreadsheetError, formatCell } from '../files/grid.ts'
 import { type Answers, type MappingDraft, quoteArgument } from '../mapping/questions.ts'
 import type { Row } from '../mapping/read-rows.ts'
-import {
-  EMPTY_VALUE,
-  HEADINGS,
-  OTHER_VALUE,
-  formatHeading,
-  listPossibleValues,
-  normalizeType,
-} from '../mapping/read-types.ts'
+import { HEADINGS, formatHeading, listPossibleValues, normalizeType } from '../mapping/read-types.ts'
 import { parseTreatments } from '../mapping/treatments.ts'
 import type { TypeCandidate } from './type-columns.ts'
 import { type TypeDraft, listOptionValues, parseValueList, qualifyValue } from './type-draft.ts'
-
-/** These names select an unread column only together with its header, as in `note:empty`. */
-export const RESERVED_NAMES: ReadonlySet<string> = new Set(['all', 'none', EMPTY_VALUE, OTHER_VALUE])
 
 interface NamedValue {
   /** Undefined for a heading. */
