@@ -2,6 +2,7 @@ import type { NodeView } from '../node-view.ts'
 import { type Endpoint, HTML_TYPE, type Routes } from '../route.ts'
 import { DOCS_HEADERS } from '../server/access-control.ts'
 import { type Html, html } from './html.ts'
+import { renderPage } from './page-frame.ts'
 import { renderSiteHeader } from './site-header.ts'
 
 const SWAGGER_UI_SCRIPT = 'swagger-ui-bundle.js'
@@ -18,7 +19,7 @@ export function createDocsEndpoint(view: NodeView, fileRoutes: Routes<Endpoint>)
     handle() {
       const { simulated, role } = view.describe()
       const header = renderSiteHeader({ page: 'api', isSimulated: simulated, isBootstrap: role === 'bootstrap' })
-      const body = renderPage(header, hasSwaggerUi).text
+      const body = renderDocsPage(header, hasSwaggerUi)
       return { status: hasSwaggerUi ? 200 : 404, type: HTML_TYPE, body, headers: DOCS_HEADERS }
     },
   }
@@ -42,27 +43,15 @@ const MISSING_CONTENT = html`<p class="problem">
     interactive reference, install gossip-price from its git repository or run its Docker image.
   </p>`
 
-function renderPage(header: Html, hasSwaggerUi: boolean): Html {
-  return html`<!doctype html>
-    <html lang="en">
-      <head>
-        <meta charset="utf-8" />
-        <meta name="viewport" content="width=device-width, initial-scale=1" />
-        <meta name="color-scheme" content="light dark" />
-        <title>API reference · gossip-price</title>
-        <link rel="icon" href="favicon.svg" type="image/svg+xml" />
-        <link rel="preload" href="inter-latin-wght-normal.woff2" as="font" type="font/woff2" crossorigin />
-        ${hasSwaggerUi && SWAGGER_UI_FILES}
-        <link rel="stylesheet" href="docs-style.css" />
-        <script src="early.js"></script>
-        <script type="module" src="docs.js"></script>
-      </head>
-      <body>
-        ${header}
-        <main>
-          <h1>API reference</h1>
-          ${hasSwaggerUi ? SWAGGER_UI_CONTENT : MISSING_CONTENT}
-        </main>
-      </body>
-    </html> `
+function renderDocsPage(header: Html, hasSwaggerUi: boolean): string {
+  const files = html`<link rel="preload" href="inter-latin-wght-normal.woff2" as="font" type="font/woff2" crossorigin />
+    ${hasSwaggerUi && SWAGGER_UI_FILES}
+    <link rel="stylesheet" href="docs-style.css" />
+    <script type="module" src="docs.js"></script>`
+  const body = html`${header}
+    <main>
+      <h1>API reference</h1>
+      ${hasSwaggerUi ? SWAGGER_UI_CONTENT : MISSING_CONTENT}
+    </main>`
+  return renderPage('API reference', files, body)
 }

@@ -1,6 +1,7 @@
 import { STATUS_CODES } from 'node:http'
 import type { HttpProblem } from '../problem.ts'
 import { html } from './html.ts'
+import { renderPage } from './page-frame.ts'
 
 /**
  * Whether a request comes from a browser that is about to display the response. All browsers then accept XHTML. It isn't enough to
@@ -17,24 +18,11 @@ export function isPageRequest(acceptHeader = ''): boolean {
  */
 export function renderProblemPage({ status, message }: HttpProblem, root: string): string {
   const title = STATUS_CODES[status] ?? 'Error'
-  return html`<!doctype html>
-    <html lang="en">
-      <head>
-        <meta charset="utf-8" />
-        <meta name="viewport" content="width=device-width, initial-scale=1" />
-        <meta name="color-scheme" content="light dark" />
-        <title>${title} · gossip-price</title>
-        <link rel="icon" href="${root}favicon.svg" type="image/svg+xml" />
-        <link rel="stylesheet" href="${root}style.css" />
-        <script src="${root}early.js"></script>
-      </head>
-      <body>
-        <main id="problem-page">
-          <p class="soft">gossip-price · status ${String(status)}</p>
-          <h1>${title}</h1>
-          <p>${message}</p>
-          <p><a class="button" href="${root}">Go to the dashboard</a></p>
-        </main>
-      </body>
-    </html> `.text
+  const body = html`<main id="problem-page">
+    <p class="soft">gossip-price · status ${String(status)}</p>
+    <h1>${title}</h1>
+    <p>${message}</p>
+    <p><a class="button" href="${root}">Go to the dashboard</a></p>
+  </main>`
+  return renderPage(title, html`<link rel="stylesheet" href="${root}style.css" />`, body, root)
 }
