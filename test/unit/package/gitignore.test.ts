@@ -19,6 +19,7 @@ const DATA_FILES = [
   'external-database',
   'postgres/password',
 ]
+const NODE_BACKUPS = ['node.tar', 'before-upgrade.tar']
 const BACKUP_FILES = ['keys.tar', 'settings.tar', 'prices.dump', 'roles.sql']
 
 const skip = skipUnless(findExecutable('git') !== undefined, 'git is not installed')
@@ -29,7 +30,7 @@ it('Git ignores the secrets of our recipes, and of a data or backup folder with 
   const options = { cwd: directory, env: { PATH: process.env['PATH'] }, encoding: 'utf8', stdio: 'pipe' } as const
   execFileSync('git', ['init'], options)
 
-  const secrets = [...RECIPE_FILES, ...[...DATA_FILES, ...BACKUP_FILES].map((file) => `oslo/${file}`)]
+  const secrets = [...RECIPE_FILES, ...NODE_BACKUPS, ...[...DATA_FILES, ...BACKUP_FILES].map((file) => `oslo/${file}`)]
   const ignored = execFileSync('git', ['check-ignore', '.env.example', ...secrets], options)
   assert.deepEqual(ignored.trim().split('\n'), secrets)
 })
