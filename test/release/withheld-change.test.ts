@@ -39,7 +39,12 @@ async function openNetwork(t: TestContext) {
   const addresses = new Set<string>()
   return {
     create: async (name: string, program = THIS_VERSION) =>
-      MemberMachine.create(t, { name, program, priceUrl: source.url, databaseUrl: (await createTestDatabase(t)).url }),
+      MemberMachine.create(t, {
+        name,
+        program,
+        priceUrl: source.url,
+        databaseUrl: (await createTestDatabase(t, { migrated: program === THIS_VERSION })).url,
+      }),
     start: async (machine: MemberMachine, saved = {}) => {
       await writeNetwork(machine.dataDir, { ...createSavedNetwork(FIRST, [...addresses]), ...saved })
       const { privateKey } = KEYS[machine.name] ?? assert.fail()
