@@ -115,7 +115,7 @@ it('every table, view and column has a description', async (t) => {
   const database = await createTestDatabase(t)
   const undescribed = await database.query(`
     SELECT relname, attname
-    FROM pg_class JOIN pg_attribute ON attrelid = oid AND attnum > 0
+    FROM pg_class JOIN pg_attribute ON attrelid = oid AND attnum > 0 AND NOT attisdropped
     WHERE relnamespace = 'public'::regnamespace AND relkind IN ('r', 'v') AND relname !~ 'migrations'
       AND (obj_description(oid, 'pg_class') IS NULL OR col_description(oid, attnum) IS NULL)`)
   assert.deepEqual(undescribed, [])
