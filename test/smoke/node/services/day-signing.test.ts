@@ -139,6 +139,17 @@ describe('after a single node has lost its key', () => {
   })
 })
 
+it('a node reports no expired day while it cannot read its signed days', async (t) => {
+  const { network, start } = await openNetwork(t, [alice], 1)
+  await network.fastForwardDays(10)
+  t.mock.method(network.getTable().days, 'readSignedDays', () => Promise.reject(new Error('timed out')))
+  await start([alice])
+  await network.runRound()
+  const { expiredDays } = network.getNode(alice).signing
+  await expiredDays.check()
+  assert.equal(expiredDays.getProblem(), undefined)
+})
+
 describe('a change of the signers', () => {
   it('that is incomplete keeps a day unsigned if it may have started by midnight', async (t) => {
     const { network, firstRound, countRecords, assertAllKept } = await openNetwork(t, [alice], 1)
