@@ -62,7 +62,8 @@ describe('a download of a period', () => {
     async function download(end: number) {
       const period = `from=${toTime(0)}&to=${toTime(end)}`
       const paths = ['/v1/rounds?', '/v1/rounds?format=xlsx&', '/v1/prices?format=csv&pair=ETH-USD&']
-      const responses = await Promise.all(paths.map((path) => request(path + period)))
+      // One at a time, because loading the spreadsheet library can block this process until another request's query has timed out.
+      const responses = await Array.fromAsync(paths, (path) => request(path + period))
       const { exitCode } = await runCli(['prices', '--csv', '--from', toTime(0), '--to', toTime(end)], options)
       return [...new Set(responses.map(({ status }) => status)), exitCode]
     }
