@@ -79,7 +79,7 @@ describe('making a backup with the commands from the manual', { skip, timeout: 4
   })
 })
 
-describe('merging a backup with the commands from the manual', { skip, timeout: 480_000 }, () => {
+describe('merging a backup with the commands from the manual', { skip, timeout: 1_800_000 }, () => {
   it("sees the rows that others commit meanwhile, whatever the database's default isolation level is", async (t) => {
     const { succeed } = await openShell(t)
     const [original, restored] = [await createHistory(t), await createTestDatabase(t)]

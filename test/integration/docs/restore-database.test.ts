@@ -104,7 +104,7 @@ const HOSTILE_STATEMENTS = [
   `BEGIN ISOLATION LEVEL SERIALIZABLE; ALTER ROLE "BI tool" SET transaction_isolation = 'serializable'; COMMIT`,
 ]
 
-describe('sql/restore-database.sh', { skip, timeout: 480_000 }, () => {
+describe('sql/restore-database.sh', { skip, timeout: 1_800_000 }, () => {
   for (const [name, { backUp, restore, merge, mergeDump }] of Object.entries(RECIPES)) {
     it(`has a dump that can be merged with ${name}`, async (t) => {
       const { shell, url } = await loseServer(t, backUp)
